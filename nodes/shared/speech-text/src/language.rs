@@ -6,6 +6,7 @@ pub(crate) enum Language {
     English,
     German,
     Russian,
+    French,
     Other,
 }
 
@@ -26,7 +27,7 @@ impl WordList {
 
 /// The sounds that speakers make while they think.
 pub(crate) const HESITATIONS: WordList =
-    WordList("uh uhm um umm er erm ah hm hmm mm äh ähm öhm э ээ эээ эм мм хм");
+    WordList("uh uhm um umm er erm ah hm hmm mm äh ähm öhm euh э ээ эээ эм мм хм");
 
 impl Language {
     /// Parses a code such as `de` or `en-GB`.
@@ -35,6 +36,7 @@ impl Language {
             "" | "en" => Self::English,
             "de" => Self::German,
             "ru" => Self::Russian,
+            "fr" => Self::French,
             _ => Self::Other,
         }
     }
@@ -61,6 +63,11 @@ impl Language {
                  же ли есть хочу хотел хотела нужно нужен нужна надо пожалуйста ну вот насчет \
                  поводу здравствуйте спасибо"
             }
+            Self::French => {
+                "le la les l un une des du de d je j me m moi mon ma mes nous notre vous votre il \
+                 ce c ça cela est suis ai a à au aux avec pour sur en et ou ne n que qu veux \
+                 voudrais aimerais souhaite besoin s plaît plait bien bonjour merci"
+            }
             Self::Other => "",
         };
         WordList(stop_words).contains(word) || HESITATIONS.contains(word)
@@ -75,6 +82,7 @@ impl Language {
             }
             Self::German => "frage problem hilfe neu sprechen ändern was wo wann wie",
             Self::Russian => "вопрос проблем помо нов поговор измен узна что где когда как",
+            Self::French => "question problème aide nouveau nouvel parler changer quand comment",
             Self::Other => "",
         })
         .contains_prefix_of(word)
@@ -90,7 +98,7 @@ impl Language {
             }
             Self::German => "vertrag vortrag betrag beitrag betrug richtung bestellen erstellen",
             Self::Russian => "заказать сказать доставить оставить поставить подписать",
-            Self::Other => "",
+            Self::French | Self::Other => "",
         })
         .contains(word)
     }

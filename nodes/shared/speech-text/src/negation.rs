@@ -18,7 +18,7 @@ pub(crate) enum Polarity {
 }
 
 /// The words that begin a new clause even without a comma.
-const CONJUNCTIONS: WordList = WordList("but because aber sondern weil но а потому");
+const CONJUNCTIONS: WordList = WordList("but because aber sondern weil но а потому mais");
 
 /// The words that tie a clause to the previous one, as in "ich will nicht, dass Sie kündigen".
 const SUBORDINATORS: WordList = WordList("that to dass zu чтобы что");
@@ -26,7 +26,7 @@ const SUBORDINATORS: WordList = WordList("that to dass zu чтобы что");
 /// The words after which a negation is about the caller's wish or topic.
 const REJECTIONS: WordList = WordList(
     "want need about calling interested um wegen will möchte brauche darum хочу нужно нужен нужна \
-     надо",
+     надо veux voudrais besoin",
 );
 
 pub(crate) fn is_negation(word: &str, language: Language) -> bool {
@@ -37,6 +37,7 @@ pub(crate) fn is_negation(word: &str, language: Language) -> bool {
              ausser statt anstatt keinesfalls"
         }
         Language::Russian => "не нет ни никогда без кроме вместо",
+        Language::French => "pas non jamais rien sans sauf aucun aucune",
         Language::Other => "",
     })
     .contains(word)
@@ -113,7 +114,7 @@ impl<'a> Negations<'a> {
             } else {
                 // The first word of "No, billing" answers an earlier question.
                 let is_answer =
-                    is_alone && WordList("no nein нет").contains(&self.words[negation].text);
+                    is_alone && WordList("no nein нет non").contains(&self.words[negation].text);
                 let is_earlier_sentence = first > negation + 3
                     && self.words[negation + 1..=first].iter().any(is_sentence_start);
                 if is_answer || is_earlier_sentence {
@@ -140,8 +141,8 @@ impl<'a> Negations<'a> {
         if self.clauses[negation] != self.clauses[position] {
             return false;
         }
-        if self.language == Language::German {
-            // The negation may stand on either side of a German verb, and far from it.
+        if matches!(self.language, Language::German | Language::French) {
+            // The negation may stand on either side of a German or French verb, and far from it.
             let mut clause = self.clause_words(negation);
             return negation.abs_diff(position) <= 6
                 && !clause.any(|index| REJECTIONS.contains(&self.words[index].text));
@@ -158,7 +159,7 @@ impl<'a> Negations<'a> {
 
     /// Returns true if the negation reports a problem, as in "I didn't get my invoice".
     fn is_complaint(&self, negation: usize, matched: &[usize]) -> bool {
-        if !WordList("not never unable nicht nie kein keine keinen не")
+        if !WordList("not never unable nicht nie kein keine keinen не pas jamais")
             .contains(&self.words[negation].text)
         {
             return false;
@@ -177,6 +178,7 @@ impl<'a> Negations<'a> {
             Language::Russian => {
                 "понима понят получ приш приход работа могу может удает открыва вижу"
             }
+            Language::French => "compren compris reçu reçoi march fonctionn trouv peux arriv",
             Language::Other => "",
         });
         follows_can

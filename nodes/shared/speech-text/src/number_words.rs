@@ -1,4 +1,4 @@
-//! The words for numbers in English, German and Russian.
+//! The words for numbers in English, German, Russian and French.
 
 use crate::language::Language;
 
@@ -7,7 +7,7 @@ use crate::language::Language;
 pub(crate) enum NumberWord {
     /// A number below 1,000 that is written as one word.
     Value(u16),
-    /// The English "hundred", which multiplies the previous word.
+    /// The English "hundred" or the French "cent", which multiplies the previous word.
     Hundred,
     /// "Double" or "triple", which repeats the next digit.
     Repeat(usize),
@@ -31,10 +31,17 @@ const RUSSIAN_TENS: &str =
 const RUSSIAN_HUNDREDS: &str =
     "сто двести триста четыреста пятьсот шестьсот семьсот восемьсот девятьсот";
 
+const FRENCH_SMALL: &str = "zéro/zero un/une deux trois quatre cinq six sept huit neuf dix onze \
+    douze treize quatorze quinze seize";
+const FRENCH_TENS: &str =
+    "vingt/vingts trente quarante cinquante soixante septante huitante nonante";
+
 /// Returns the meaning of a normalised word, if it is a number word in `language`.
 pub(crate) fn number_word(word: &str, language: Language) -> Option<NumberWord> {
     let value = match (language, word) {
-        (Language::English, "hundred") => return Some(NumberWord::Hundred),
+        (Language::English, "hundred") | (Language::French, "cent" | "cents") => {
+            return Some(NumberWord::Hundred);
+        }
         (Language::English, "double") | (Language::German, "doppel" | "zweimal") => {
             return Some(NumberWord::Repeat(2));
         }
@@ -43,6 +50,7 @@ pub(crate) fn number_word(word: &str, language: Language) -> Option<NumberWord> 
         }
         (Language::English, "thousand" | "million")
         | (Language::German, "million" | "millionen")
+        | (Language::French, "mille" | "million" | "millions")
         | (
             Language::Russian,
             "тысяча" | "тысячи" | "тысяч" | "миллион" | "миллиона" | "миллионов",
@@ -57,6 +65,7 @@ pub(crate) fn number_word(word: &str, language: Language) -> Option<NumberWord> 
         (Language::Russian, _) => position(RUSSIAN_SMALL, word)
             .or_else(|| tens(RUSSIAN_TENS, word))
             .or_else(|| Some((position(RUSSIAN_HUNDREDS, word)? + 1) * 100)),
+        (Language::French, _) => position(FRENCH_SMALL, word).or_else(|| tens(FRENCH_TENS, word)),
         (Language::Other, _) => None,
     };
     value.map(NumberWord::Value)
@@ -67,6 +76,9 @@ pub(crate) fn number_word(word: &str, language: Language) -> Option<NumberWord> 
 pub(crate) fn continues(value: u16, next: u16, language: Language) -> bool {
     let room = match (value % 100, value % 10) {
         (0, _) if value > 0 => 100,
+        // French counts on to 19 after 60 and 80, and says "dix-sept" for 17.
+        (60 | 80, _) if language == Language::French => 20,
+        (10, _) if language == Language::French => return (7..10).contains(&next),
         (20.., 0) => 10,
         _ => 0,
     };

@@ -1,15 +1,22 @@
 //! Turns an engine's text into the result of a recognition.
 
-use core_types::v1::{RecognitionOutcome, RecognitionResult, SpeechGrammar};
+use core_types::v1::{
+    RecognitionOutcome, RecognitionResult, SlotType, SpeechCommand, SpeechGrammar,
+};
 
 use crate::{
+    commands::{agent_intent, find_command},
     hallucinations::{has_subtitle_phrase, is_filler, is_hallucination, without_annotations},
-    hint_list::{Echo, detect_echo},
+    hint_list::Echo,
     intent_matching,
     language::Language,
-    redaction::redact_digits,
+    negation::is_negation,
+    redaction::{has_card_data, redact_digits},
+    repetition::{echo_or_insistence, first_repetition},
+    slots::{self, SlotContext},
     spoken_digits,
     tokenizer::{Word, truncate, words},
+    yes_no::{Answer, after_answer, find_answers},
 };
 
 /// An utterance lasts at most 20 seconds. Text beyond these limits is ignored.
@@ -19,46 +26,225 @@ const MAX_UTTERANCE_WORDS: usize = 100;
 /// The limit of `RecognitionResult.text`.
 const MAX_RESULT_CHARS: usize = 200;
 
+/// What an engine has heard.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Heard<'a> {
+    /// The transcript.
+    pub text: &'a str,
+    /// True if the engine has little confidence in the transcript, so that the caller must confirm
+    /// the answer.
+    pub is_doubtful: bool,
+}
+
+/// Matches a text with a grammar, as if an engine had recognised it without errors.
+pub fn interpret(grammar: &SpeechGrammar, text: &str) -> RecognitionResult {
+    interpret_heard(grammar, Heard { text, ..Heard::default() })
+}
+
 /// Matches what a caller said with a grammar.
 ///
-/// The outcome is `MATCH` only for valid digits, or if exactly one intent clearly fits and is not
-/// negated. Invented text and an echo of the hints give `NO_SPEECH`, without any text.
-pub fn interpret(grammar: &SpeechGrammar, text: &str) -> RecognitionResult {
+/// The outcome is `MATCH` only for a command, a slot value, clear digits, or if exactly one intent
+/// clearly fits and is not negated. Invented text and an echo of the hints give `NO_SPEECH`, without
+/// any text.
+pub fn interpret_heard(grammar: &SpeechGrammar, heard: Heard<'_>) -> RecognitionResult {
     let language = Language::from_code(&grammar.language);
-    let examined = truncate(text, MAX_UTTERANCE_CHARS);
+    let examined = truncate(heard.text, MAX_UTTERANCE_CHARS);
     let speech = without_annotations(examined);
     let words: Vec<Word> = words(&speech, language).take(MAX_UTTERANCE_WORDS).collect();
-    // The ignored part may hold a negation or more digits.
-    let is_complete = examined.len() == text.len() && words.len() < MAX_UTTERANCE_WORDS;
 
-    let echo = detect_echo(grammar, &words);
-    if echo == Echo::Certain || is_hallucination(examined) || has_subtitle_phrase(&words) {
+    if is_hallucination(examined) || has_subtitle_phrase(&words) {
+        // An impatient caller repeats a word just as an engine in a decoding loop does.
+        let once = first_repetition(&speech, &words)
+            .map(|text| interpret_heard(grammar, Heard { text, is_doubtful: true }));
+        let is_answer = |result: &RecognitionResult| {
+            result.outcome() != RecognitionOutcome::NoMatch && result.value.is_empty()
+        };
+        return once.filter(is_answer).unwrap_or_else(no_speech);
+    }
+    let echo = echo_or_insistence(grammar, &words, language);
+    if echo == Echo::Certain {
         return no_speech();
     }
-    let mut result =
-        RecognitionResult { text: display_text(&speech, &grammar.language), ..Default::default() };
-    let length = grammar.digits_min.max(1) as usize..=grammar.digits_max as usize;
-    if is_complete && let Some(digits) = spoken_digits::parse(&speech, &words, language, &length) {
-        result.digits = digits;
-        result.set_outcome(RecognitionOutcome::Match);
-    } else if let Some(ranking) = intent_matching::rank(&grammar.intents, &words, language) {
-        result.intent = ranking.best.to_owned();
-        result.alternative = ranking.alternative.unwrap_or_default().to_owned();
-        result.set_outcome(if ranking.is_certain && is_complete && echo == Echo::Unlikely {
-            RecognitionOutcome::Match
-        } else {
-            RecognitionOutcome::Uncertain
+
+    let utterance = Utterance {
+        grammar,
+        language,
+        speech: &speech,
+        // The ignored part may hold a negation or more digits.
+        is_complete: examined.len() == heard.text.len() && words.len() < MAX_UTTERANCE_WORDS,
+        is_doubtful: heard.is_doubtful || echo == Echo::Possible,
+    };
+    let result = match utterance.understand(&words) {
+        Some(result) => result,
+        None if is_filler(&words) => return no_speech(),
+        None => with_outcome(RecognitionOutcome::NoMatch),
+    };
+    RecognitionResult { text: display_text(&speech, &grammar.language), ..result }
+}
+
+/// Real speech, and the grammar that it is matched with.
+struct Utterance<'a> {
+    grammar: &'a SpeechGrammar,
+    language: Language,
+    speech: &'a str,
+    is_complete: bool,
+    is_doubtful: bool,
+}
+
+impl Utterance<'_> {
+    /// Returns the command, the answer, or the reply to a confirmation.
+    fn understand(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let command = find_command(words, self.language).filter(|_| self.grammar.accepts_commands);
+        let Some(command) = command else {
+            return match self.grammar.offered_answer.is_empty() {
+                true => self.match_answer(words),
+                false => self.match_reply(words),
+            };
+        };
+
+        // The menu's own intents take precedence. In a confirmation, "no" is not one of them.
+        let own = self.match_intent(after_answer(words, self.language)).filter(is_certain);
+        let intent = own.map(|own| own.intent).or_else(|| {
+            let intent = agent_intent(&self.grammar.intents, self.language);
+            intent.filter(|_| command == SpeechCommand::Agent).map(str::to_owned)
         });
-    } else if is_filler(&words) {
-        return no_speech();
-    } else {
-        result.set_outcome(RecognitionOutcome::NoMatch);
+        Some(match intent {
+            Some(intent) if intent == self.grammar.offered_answer => reply(Answer::Yes, true),
+            Some(intent) => RecognitionResult { intent, ..matched(true) },
+            None => RecognitionResult { command: command.into(), ..matched(true) },
+        })
     }
-    result
+
+    /// Reads `words` as an answer to the question itself.
+    fn match_answer(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let mut result = (self.match_slot(words))
+            .or_else(|| self.match_digits(words))
+            .or_else(|| self.match_intent(words))?;
+        if self.is_doubtful || !self.is_complete {
+            result.set_outcome(RecognitionOutcome::Uncertain);
+        }
+        Some(result)
+    }
+
+    /// Reads the reply to a confirmation: yes, no, or a correction such as "No, I need support".
+    fn match_reply(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let answers = find_answers(words, self.language);
+        let said = answers.found.first().copied();
+        let is_clear = answers.is_clear && self.is_complete;
+        let rest = after_answer(words, self.language);
+        let is_negated = rest.iter().any(|word| is_negation(&word.text, self.language));
+        let plain = match said {
+            Some(said) => Some(reply(said, is_clear)),
+            // "Not Tuesday" declines the offer, but "I am not sure" does not.
+            None => (is_negated && !answers.has_doubt).then(|| reply(Answer::No, false)),
+        };
+
+        // Any words are valid free text, and words after a yes often resemble some intent.
+        let is_text = self.grammar.slot_type() == SlotType::Text;
+        let is_menu =
+            self.grammar.slot_type() == SlotType::Unspecified && self.grammar.digits_max == 0;
+        if (said == Some(Answer::Yes) && (is_text || (is_menu && is_clear)))
+            || (is_text && (is_negated || answers.has_doubt || is_filler(rest)))
+        {
+            return plain;
+        }
+        let is_yes_or_no = |it: &RecognitionResult| Answer::from_intent(&it.intent).is_some();
+        let Some(mut answer) = self.match_answer(rest).filter(|it| !is_yes_or_no(it)) else {
+            return plain;
+        };
+
+        if [&answer.intent, &answer.digits, &answer.value].contains(&&self.grammar.offered_answer) {
+            // The caller has repeated the offer, which is a yes unless they negate it.
+            return match said {
+                None if is_certain(&answer) => Some(reply(Answer::Yes, true)),
+                _ => plain.or_else(|| Some(reply(Answer::Yes, false))),
+            };
+        }
+        if said.is_some_and(|said| said == Answer::Yes || !is_clear) {
+            answer.set_outcome(RecognitionOutcome::Uncertain);
+        }
+        if answer.alternative == self.grammar.offered_answer {
+            answer.alternative.clear();
+        }
+        Some(answer)
+    }
+
+    fn match_slot(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let grammar = self.grammar;
+        let slot_type = match grammar.slot_type() {
+            SlotType::Date => slots::SlotType::Date,
+            SlotType::Time => slots::SlotType::Time,
+            SlotType::Amount => slots::SlotType::Amount,
+            SlotType::Text => slots::SlotType::Text,
+            SlotType::Choice | SlotType::Unspecified => return None,
+        };
+        if !self.is_complete || is_filler(words) {
+            return None;
+        }
+        // A sign such as `$` may precede the first word.
+        let before = &self.speech[..words.first()?.range.start];
+        let start = before.trim_end_matches(|c: char| !c.is_whitespace() && !c.is_alphanumeric());
+        let text = &self.speech[start.len()..];
+
+        let language = match grammar.country.is_empty() || grammar.language.contains('-') {
+            true => grammar.language.clone(),
+            false => format!("{}-{}", grammar.language, grammar.country),
+        };
+        let context = SlotContext {
+            language: &language,
+            today: grammar.today.parse().ok()?,
+            prefers_past: grammar.prefers_past,
+        };
+        let slot = slots::parse(slot_type, text, &context)?;
+        // Free text is stored without redaction, so that an address keeps its numbers.
+        let has_card = |text: &str| has_card_data(text, &grammar.language);
+        if slot_type == slots::SlotType::Text && (has_card(text) || has_card(&slot.value)) {
+            return None;
+        }
+        let alternative = slot.alternative.unwrap_or_default();
+        Some(RecognitionResult { value: slot.value, alternative, ..matched(true) })
+    }
+
+    fn match_digits(&self, words: &[Word]) -> Option<RecognitionResult> {
+        if self.grammar.digits_max == 0 || !self.is_complete {
+            return None;
+        }
+        let length = self.grammar.digits_min.max(1) as usize..=self.grammar.digits_max as usize;
+        let number = spoken_digits::parse(self.speech, words, self.language, &length)?;
+        Some(RecognitionResult { digits: number.digits, ..matched(number.is_certain) })
+    }
+
+    fn match_intent(&self, words: &[Word]) -> Option<RecognitionResult> {
+        if words.is_empty() {
+            return None;
+        }
+        let ranking = intent_matching::rank(&self.grammar.intents, words, self.language)?;
+        Some(RecognitionResult {
+            intent: ranking.best.to_owned(),
+            alternative: ranking.alternative.unwrap_or_default().to_owned(),
+            ..matched(ranking.is_certain)
+        })
+    }
+}
+
+fn reply(answer: Answer, is_clear: bool) -> RecognitionResult {
+    RecognitionResult { intent: answer.intent().to_owned(), ..matched(is_clear) }
+}
+
+fn is_certain(result: &RecognitionResult) -> bool {
+    result.outcome() == RecognitionOutcome::Match
+}
+
+fn matched(is_certain: bool) -> RecognitionResult {
+    with_outcome(if is_certain { RecognitionOutcome::Match } else { RecognitionOutcome::Uncertain })
 }
 
 fn no_speech() -> RecognitionResult {
-    RecognitionResult { outcome: RecognitionOutcome::NoSpeech.into(), ..Default::default() }
+    with_outcome(RecognitionOutcome::NoSpeech)
+}
+
+fn with_outcome(outcome: RecognitionOutcome) -> RecognitionResult {
+    RecognitionResult { outcome: outcome.into(), ..RecognitionResult::default() }
 }
 
 /// Returns the text on one line. It is redacted before it is cut, so that no part of a long number

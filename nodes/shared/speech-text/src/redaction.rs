@@ -54,15 +54,7 @@ struct Token<'a> {
 
 /// Redacts a dialogue whose utterances are in the order of time. Returns one text for each.
 pub fn redact(dialogue: &[Utterance<'_>], language: &str, kept: KeptNumbers) -> Vec<String> {
-    let language = Language::from_code(language);
-    let mut tokens = Vec::new();
-    for (utterance, source) in dialogue.iter().enumerate() {
-        for word in words(source.text, language) {
-            let (text, range, boundary) = (word.text, word.range, word.boundary);
-            tokens.push(Token { text, utterance, source, range, boundary });
-        }
-    }
-
+    let tokens = tokenize(dialogue, language);
     let numbers = numbers::find(&tokens);
     let cues = topics::find(&tokens);
     let sensitive = rules::sensitive_numbers(&tokens, &numbers, &cues, kept);
@@ -82,6 +74,25 @@ pub fn redact(dialogue: &[Utterance<'_>], language: &str, kept: KeptNumbers) -> 
 pub fn redact_digits(text: &str, language: &str) -> String {
     let utterance = Utterance { text, ..Utterance::default() };
     redact(&[utterance], language, KeptNumbers::default()).pop().unwrap_or_default()
+}
+
+/// Returns true if a text has a card number, a security code, an expiry date or a PIN.
+pub(crate) fn has_card_data(text: &str, language: &str) -> bool {
+    let dialogue = [Utterance { text, ..Utterance::default() }];
+    let tokens = tokenize(&dialogue, language);
+    rules::has_card_data(&tokens, &numbers::find(&tokens), &topics::find(&tokens))
+}
+
+fn tokenize<'a>(dialogue: &'a [Utterance<'a>], language: &str) -> Vec<Token<'a>> {
+    let language = Language::from_code(language);
+    let mut tokens = Vec::new();
+    for (utterance, source) in dialogue.iter().enumerate() {
+        for word in words(source.text, language) {
+            let (text, range, boundary) = (word.text, word.range, word.boundary);
+            tokens.push(Token { text, utterance, source, range, boundary });
+        }
+    }
+    tokens
 }
 
 impl Token<'_> {

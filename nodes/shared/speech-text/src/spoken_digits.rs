@@ -1,62 +1,231 @@
-//! Reads a string of digits from an utterance. A wrong digit is worse than asking again, so
-//! anything doubtful is rejected.
+//! Reads a string of digits from an utterance. An answer that contains one number of the right
+//! length is that number. A wrong digit is worse than asking again, so the caller must confirm
+//! anything doubtful.
 
 use std::ops::RangeInclusive;
 
 use crate::{
+    digit_homophones::{homophone, near_miss},
     language::{HESITATIONS, Language, WordList},
+    negation::is_negation,
     number_words::{NumberWord, continues, number_word},
     tokenizer::{Boundary, Word, starts_with},
 };
 
 /// The endings of answers such as "nine out of ten".
-const SCALES: [&str; 12] = [
-    "out of ten",
-    "out of 10",
-    "out of five",
-    "out of 5",
-    "von zehn",
-    "von 10",
-    "von fünf",
-    "von 5",
-    "из десяти",
-    "из 10",
-    "из пяти",
-    "из 5",
-];
+const SCALES: &str = "out of ten|out of 10|out of five|out of 5|von zehn|von 10|von fünf|von 5|\
+    из десяти|из 10|из пяти|из 5|sur dix|sur 10|sur cinq|sur 5";
+/// The most digits of a score or a quantity. Such a short number often occurs by accident.
+const SHORT_DIGITS_MAX: usize = 2;
+const UNIT_SIGNS: [char; 8] = ['$', '€', '£', '₽', '%', '½', '¼', '¾'];
 
-/// Returns the digits in `text`, whose words are `words`, if it contains nothing else of
-/// importance and their number is in `length`.
+/// The digits of an answer.
+pub(crate) struct SpokenDigits {
+    pub(crate) digits: String,
+    /// True if the caller need not confirm them.
+    pub(crate) is_certain: bool,
+}
+
+/// Returns the digits in `text`, whose words are `words`, if their number is in `length`.
 pub(crate) fn parse(
     text: &str,
     words: &[Word],
     language: Language,
     length: &RangeInclusive<usize>,
-) -> Option<String> {
-    let words = if *length.end() <= 2 { without_scale(words) } else { words };
-    let is_content = |word: &Word| !is_filler(&word.text, language);
-    let words = &words[words.iter().position(is_content)?..=words.iter().rposition(is_content)?];
-    let words: Vec<&Word> = words.iter().filter(|w| !HESITATIONS.contains(&w.text)).collect();
-    if is_amount(text, &words) || starts_with_interjection(&words) {
-        return None;
+) -> Option<SpokenDigits> {
+    let is_short = *length.end() <= SHORT_DIGITS_MAX;
+    let mut words = words.to_vec();
+    words.retain(|word| !HESITATIONS.contains(&word.text));
+    if is_short {
+        remove_scale(&mut words);
     }
-    let mut digits = String::new();
-    let mut rest = words.as_slice();
-    while !rest.is_empty() {
-        let (group, used) = next_group(rest, language)?;
-        digits.push_str(&group);
-        rest = &rest[used..];
+    let reader = Reader { text, language, length, is_short };
+    let written = reader.only_number(&words);
+    if is_short {
+        return written.or_else(|| reader.misheard_digit(&words));
     }
-    length.contains(&digits.len()).then_some(digits)
+
+    // In "for five six seven", the first word may or may not be a digit.
+    let heard = reader.with_homophones(&words).and_then(|words| reader.only_number(&words));
+    match (written, heard) {
+        (Some(written), Some(heard)) if written.digits == heard.digits => Some(written),
+        (_, Some(heard)) => Some(SpokenDigits { is_certain: false, ..heard }),
+        (written, None) => written,
+    }
 }
 
-/// Returns true for a word that may precede or follow the digits. "To" and "for" may not, because
-/// they sound like digits.
+/// Finds the numbers in an utterance.
+struct Reader<'a> {
+    text: &'a str,
+    language: Language,
+    length: &'a RangeInclusive<usize>,
+    /// True if the answer is a score or a quantity.
+    is_short: bool,
+}
+
+impl Reader<'_> {
+    /// Returns the only number of the right length, or else all numbers together.
+    fn only_number(&self, words: &[Word]) -> Option<SpokenDigits> {
+        let numbers = self.numbers(words)?;
+        let all: String = numbers.iter().map(|number| number.digits.as_str()).collect();
+        let all_fit = numbers.len() > 1 && self.length.contains(&all.len());
+        let mut fitting = numbers.into_iter().filter(|it| self.length.contains(&it.digits.len()));
+        let Some(first) = fitting.next() else {
+            return all_fit.then_some(SpokenDigits { digits: all, is_certain: false });
+        };
+        let is_only = fitting.all(|other| other.digits == first.digits);
+        is_only.then_some(SpokenDigits { is_certain: first.is_certain && !all_fit, ..first })
+    }
+
+    /// Returns the numbers that are neither negated nor amounts, or `None` if one is ambiguous.
+    fn numbers(&self, words: &[Word]) -> Option<Vec<SpokenDigits>> {
+        let mut numbers = Vec::new();
+        let mut next = 0;
+        while let Some(start) = (next..words.len()).find(|&index| self.is_number(words, index)) {
+            next = (start..words.len())
+                .find(|&index| !self.is_number(words, index))
+                .unwrap_or(words.len());
+            let run = &words[start..next];
+
+            let clause_start = words[..=start].iter().rposition(|it| it.boundary != Boundary::Word);
+            let before = &words[clause_start.unwrap_or(0)..start];
+            let is_negation = |word: &Word| {
+                is_negation(&word.text, self.language)
+                    && !WordList("no nein нет non").contains(&word.text)
+            };
+            let previous = before.iter().rfind(|word| !self.language.is_stop_word(&word.text));
+            if previous.is_some_and(is_negation) || self.is_amount(run) {
+                continue;
+            }
+            let groups = match groups(run, self.language) {
+                Some(groups) => groups,
+                // "Let me double check" has no number.
+                None if run.len() == 1 => continue,
+                None => return None,
+            };
+
+            // In "I waited five minutes", the number may count something else.
+            let has_unit = words.get(next).is_some_and(|word| {
+                word.boundary == Boundary::Word && !is_filler(&word.text, self.language)
+            });
+            let mut digits = groups.concat();
+            let is_repeated =
+                digits.len() > *self.length.end() && groups.iter().all(|it| *it == groups[0]);
+            if is_repeated {
+                digits.truncate(groups[0].len());
+            }
+            let is_doubtful = is_repeated
+                || before.iter().any(is_negation)
+                || (has_unit && digits.len() <= SHORT_DIGITS_MAX);
+            numbers.push(SpokenDigits { digits, is_certain: !is_doubtful });
+        }
+        Some(numbers)
+    }
+
+    /// Returns true if the word at `index` is part of a number.
+    fn is_number(&self, words: &[Word], index: usize) -> bool {
+        let word = &words[index];
+        let next = words.get(index + 1).filter(|next| next.boundary == Boundary::Word);
+        let previous = index.checked_sub(1).map(|previous| &words[previous]);
+        let previous = previous.filter(|_| word.boundary == Boundary::Word);
+        let is_among =
+            |word: Option<&Word>, list| word.is_some_and(|it| WordList(list).contains(&it.text));
+        let is_numeric = |word: &Word| {
+            word.text.bytes().all(|byte| byte.is_ascii_digit())
+                || number_word(&word.text, self.language).is_some()
+        };
+        match (self.language, word.text.as_str()) {
+            // "That one" and "one moment" are not numbers.
+            (Language::English, "one") | (Language::Russian, "один" | "одна") => {
+                !is_among(next, "moment second sec minute момент секунда минута")
+                    && (next.is_some_and(is_numeric)
+                        || !is_among(previous, "the that this no which"))
+            }
+            // An interjection stands alone, or before other words or a score.
+            (Language::English, "oh" | "o") => {
+                previous.is_some_and(is_numeric) || (!self.is_short && next.is_some_and(is_numeric))
+            }
+            (Language::English, "and") => {
+                is_among(previous, "hundred") && next.is_some_and(is_numeric)
+            }
+            (Language::French, "et") => {
+                is_among(previous, "vingt trente quarante cinquante soixante septante nonante")
+                    && is_among(next, "un une onze")
+            }
+            // The article precedes a noun, or a score as in "je donne un cinq".
+            (Language::French, "un" | "une") => {
+                is_among(previous, "et") || next.is_none_or(|it| is_numeric(it) && !self.is_short)
+            }
+            _ => is_numeric(word),
+        }
+    }
+
+    /// Detects prices, times, fractions, and decimal or negative numbers.
+    fn is_amount(&self, run: &[Word]) -> bool {
+        let (Some(first), Some(last)) = (run.first(), run.last()) else { return false };
+        let (before, after) = (&self.text[..first.range.start], &self.text[last.range.end..]);
+        let is_negative = before
+            .strip_suffix(['-', '−'])
+            .is_some_and(|rest| !rest.ends_with(char::is_alphanumeric));
+        let separator = |first: &Word, second: &Word| {
+            self.text.get(first.range.end..second.range.start).unwrap_or("")
+        };
+        let is_decimal = matches!(run, [whole, fraction]
+            if matches!(separator(whole, fraction), "." | "," | "/") && fraction.text.len() != 3);
+        let is_time = run.windows(2).any(|pair| separator(&pair[0], &pair[1]) == ":");
+        let has_sign = before.trim_end().ends_with(UNIT_SIGNS)
+            || after.trim_start().starts_with(UNIT_SIGNS)
+            || self.text[first.range.start..last.range.end].contains(UNIT_SIGNS);
+        is_negative || is_decimal || is_time || has_sign
+    }
+
+    /// Replaces each homophone beside a single digit with its own digit. Returns `None` if there is
+    /// no such word.
+    fn with_homophones(&self, words: &[Word]) -> Option<Vec<Word>> {
+        let is_digit = |index: usize| {
+            index < words.len()
+                && self.is_number(words, index)
+                && groups(&words[index..=index], self.language).is_some_and(|it| it[0].len() == 1)
+        };
+        let mut replaced = None;
+        for (index, word) in words.iter().enumerate() {
+            let is_interjection = self.language == Language::English
+                && matches!(word.text.as_str(), "oh" | "o")
+                && !self.is_number(words, index);
+            if let Some(digit) =
+                homophone(&word.text, self.language).or(is_interjection.then_some(0))
+                && (is_digit(index + 1) || index.checked_sub(1).is_some_and(is_digit))
+            {
+                replaced.get_or_insert_with(|| words.to_vec())[index].text = digit.to_string();
+            }
+        }
+        replaced
+    }
+
+    /// Returns the digit that the engine has written as another word, if that is the whole answer.
+    fn misheard_digit(&self, words: &[Word]) -> Option<SpokenDigits> {
+        let is_content = |word: &&Word| !is_filler(&word.text, self.language);
+        let content: Vec<&Word> = words.iter().filter(is_content).collect();
+        let word = match (content.as_slice(), words) {
+            (&[word], _) | (_, [word]) if self.length.contains(&1) => &word.text,
+            _ => return None,
+        };
+        let same = homophone(word, self.language);
+        let digit = same.or_else(|| near_miss(word, self.language))?;
+        // "Thank you too" is no score.
+        let is_certain = same.is_some() && words.len() == 1;
+        Some(SpokenDigits { digits: digit.to_string(), is_certain })
+    }
+}
+
+/// Returns true for a word that may accompany a score. "To" and "for" may not, because they sound
+/// like digits.
 fn is_filler(word: &str, language: Language) -> bool {
     let fillers = match language {
         Language::English => {
             "a the my it that is i would will say give you number account customer order code pin \
-             zip score rating stars points please thanks thank yes yeah ok okay sure well so"
+             zip score rating stars points please thanks thank yes yeah ok okay sure well so \
+             think guess then"
         }
         Language::German => {
             "eine die das meine es ist lautet ich gebe würde sagen ihnen nummer kundennummer \
@@ -66,38 +235,35 @@ fn is_filler(word: &str, language: Language) -> bool {
             "мой моя это я ставлю поставлю номер счета заказа договора код оценка балл балла \
              баллов пожалуйста спасибо да ну так"
         }
+        Language::French => {
+            "le la mon ma c est je donne dirais vous note numéro points étoiles s il plaît merci oui"
+        }
         Language::Other => "",
     };
-    WordList(fillers).contains(word) || HESITATIONS.contains(word)
+    WordList(fillers).contains(word)
 }
 
-fn without_scale(words: &[Word]) -> &[Word] {
-    let start = SCALES.iter().find_map(|scale| {
-        let start = words.len().checked_sub(scale.split(' ').count())?;
-        starts_with(&words[start..], scale).then_some(start)
+fn remove_scale(words: &mut Vec<Word>) {
+    let scale = (0..words.len()).find_map(|start| {
+        let scale = SCALES.split('|').find(|scale| starts_with(&words[start..], scale))?;
+        Some(start..start + scale.split(' ').count())
     });
-    &words[..start.unwrap_or(words.len())]
+    words.drain(scale.unwrap_or_default());
 }
 
-/// Detects prices, times, fractions, and decimal or negative numbers.
-fn is_amount(text: &str, words: &[&Word]) -> bool {
-    let is_negative = words.first().is_some_and(|w| text[..w.range.start].ends_with(['-', '−']));
-    let separator =
-        |first: &Word, second: &Word| text.get(first.range.end..second.range.start).unwrap_or("");
-    let is_decimal = matches!(words, [whole, fraction]
-        if matches!(separator(whole, fraction), "." | "," | "/") && fraction.text.len() != 3);
-    let is_time = words.windows(2).any(|pair| separator(pair[0], pair[1]) == ":");
-    is_negative || is_decimal || is_time || text.contains(['$', '€', '£', '₽', '%', '½', '¼', '¾'])
-}
-
-/// In "Oh." and "Oh, five", the first word may or may not be a zero.
-fn starts_with_interjection(words: &[&Word]) -> bool {
-    words.first().is_some_and(|word| matches!(word.text.as_str(), "oh" | "o"))
-        && words.get(1).is_none_or(|word| word.boundary != Boundary::Word)
+/// Returns the digits of each number in a run of number words, or `None` if one is ambiguous.
+fn groups(mut words: &[Word], language: Language) -> Option<Vec<String>> {
+    let mut groups = Vec::new();
+    while !words.is_empty() {
+        let (group, used) = next_group(words, language)?;
+        groups.push(group);
+        words = &words[used..];
+    }
+    Some(groups)
 }
 
 /// Returns the digits of the first number in `words`, and how many words it has.
-fn next_group(words: &[&Word], language: Language) -> Option<(String, usize)> {
+fn next_group(words: &[Word], language: Language) -> Option<(String, usize)> {
     let first = &words.first()?.text;
     if first.bytes().all(|byte| byte.is_ascii_digit()) {
         return Some((first.clone(), 1));
@@ -113,6 +279,7 @@ fn next_group(words: &[&Word], language: Language) -> Option<(String, usize)> {
             };
             return (digit < 10).then(|| (digit.to_string().repeat(times), 2));
         }
+        NumberWord::Hundred if language == Language::French => 100,
         NumberWord::Hundred | NumberWord::Large => return None,
     };
     let mut used = 1;
@@ -120,7 +287,7 @@ fn next_group(words: &[&Word], language: Language) -> Option<(String, usize)> {
         (value, used) = (value * 100, 2);
         match number_at(2) {
             // "Eight hundred five" may be 805 or 8005.
-            Some(NumberWord::Value(1..10)) => return None,
+            Some(NumberWord::Value(1..10)) if language == Language::English => return None,
             Some(NumberWord::Value(_)) => {}
             _ if following(2).is_some_and(|word| word.text == "and") => {
                 matches!(number_at(3)?, NumberWord::Value(1..)).then_some(())?;
@@ -129,10 +296,18 @@ fn next_group(words: &[&Word], language: Language) -> Option<(String, usize)> {
             _ => {}
         }
     }
-    while let Some(NumberWord::Value(next)) = number_at(used)
-        && continues(value, next, language)
-    {
-        (value, used) = (value + next, used + 1);
+    loop {
+        // French says "vingt et un" for 21, and "quatre-vingts" for 80.
+        let index = used + usize::from(following(used).is_some_and(|word| word.text == "et"));
+        let Some(NumberWord::Value(next)) = number_at(index) else { break };
+        if language == Language::French && value % 100 == 4 && next == 20 {
+            value += 76;
+        } else if continues(value, next, language) {
+            value += next;
+        } else {
+            break;
+        }
+        used = index + 1;
     }
     Some((value.to_string(), used))
 }

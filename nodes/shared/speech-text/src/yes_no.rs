@@ -20,6 +20,8 @@ struct Vocabulary {
     /// These count only in a clause about nothing else: "right", but not "right now".
     agreement: &'static str,
     disagreement: &'static str,
+    /// These lean towards yes, or towards no if they are negated.
+    guess: &'static str,
     /// These express doubt, and make any answer uncertain.
     doubt: &'static str,
 }
@@ -29,9 +31,11 @@ const ENGLISH: Vocabulary = Vocabulary {
     no: "no|nope|nah|negative",
     agreement: "correct|right|all right|alright|sure|ok|okay|exactly|absolutely|definitely|\
         certainly|of course|indeed|true|fine|go ahead|sounds good|i do|i did|i am|it is|please do|\
-        uh huh|no problem|why not",
+        uh huh|mm hmm|mm hm|mhm|mhmm|mmhmm|um hmm|no problem|why not|i think so|i believe so|\
+        i have|perfect|great|good|you got it",
     disagreement: "wrong|incorrect|false|never|not|not at all|no way|rather not|not now|\
-        something else",
+        something else|not yet|not think so|not believe so|not quite|not anymore|uh uh|nuh uh",
+    guess: "probably|guess|suppose|think|kind of|sort of",
     doubt: "maybe|perhaps|not sure|not know|no idea|not understand|not hear|wait|hold on|pardon",
 };
 
@@ -39,8 +43,11 @@ const GERMAN: Vocabulary = Vocabulary {
     yes: "ja|jawohl|jo|jep|jup",
     no: "nein|nee|ne|nö",
     agreement: "richtig|genau|stimmt|korrekt|klar|sicher|natürlich|gerne|gern|ok|okay|gut|\
-        in ordnung|einverstanden|selbstverständlich|auf jeden fall|kein problem|warum nicht",
-    disagreement: "falsch|nicht|niemals|keinesfalls|auf keinen fall|lieber nicht|etwas anderes",
+        in ordnung|einverstanden|selbstverständlich|auf jeden fall|kein problem|warum nicht|\
+        mhm|passt|perfekt|denke schon|glaube schon",
+    disagreement: "falsch|nicht|niemals|keinesfalls|auf keinen fall|lieber nicht|etwas anderes|\
+        noch nicht|glaube nicht|denke nicht|nicht ganz",
+    guess: "wahrscheinlich|vermutlich|eher|denke|glaube",
     doubt: "vielleicht|jein|na ja|naja|weiss nicht|weiss ich nicht|weiss es nicht|nicht sicher|\
         keine ahnung|nicht verstanden|moment|wie bitte",
 };
@@ -50,11 +57,28 @@ const RUSSIAN: Vocabulary = Vocabulary {
     no: "нет|неа|да нет",
     agreement: "верно|все верно|правильно|все правильно|конечно|точно|так точно|именно|так|хорошо|\
         ладно|давай|давайте|согласен|согласна|подтверждаю|разумеется|ок|окей|нет проблем",
-    disagreement: "не|неверно|неправильно|никогда|не то|ни в коем случае|другое",
-    doubt: "может быть|возможно|наверное|не знаю|не уверен|не уверена|не понял|не поняла|подождите",
+    disagreement: "не|неверно|неправильно|никогда|не то|ни в коем случае|другое|\
+        не совсем|еще нет|пока нет",
+    guess: "наверное|вроде|кажется|думаю|пожалуй|скорее всего",
+    doubt: "может быть|возможно|не знаю|не уверен|не уверена|не понял|не поняла|подождите",
+};
+
+const FRENCH: Vocabulary = Vocabulary {
+    yes: "oui|ouais|affirmatif",
+    no: "non|nan|négatif",
+    agreement: "d accord|ok|okay|exact|exactement|correct|c est ça|c est bien ça|c est cela|bon|\
+        tout à fait|bien sûr|absolument|voilà|parfait|volontiers|pas de problème|pourquoi pas",
+    disagreement: "faux|incorrect|pas|pas du tout|jamais|pas encore|autre chose|pense pas|crois pas",
+    guess: "probablement|sans doute|pense|crois",
+    doubt: "peut être|sais pas|pas sûr|pas sûre|aucune idée|pas compris|attendez|pardon",
 };
 
 impl Answer {
+    /// Returns the name of the answer's intent.
+    pub(crate) fn intent(self) -> &'static str {
+        if self == Self::Yes { "yes" } else { "no" }
+    }
+
     pub(crate) fn from_intent(name: &str) -> Option<Self> {
         match name {
             "yes" => Some(Self::Yes),
@@ -77,18 +101,20 @@ pub(crate) struct Answers {
     pub(crate) found: Vec<Answer>,
     /// True if there is one answer and nothing casts doubt on it.
     pub(crate) is_clear: bool,
+    /// True if the caller says that they do not know or did not understand.
+    pub(crate) has_doubt: bool,
 }
 
 /// Finds the words for yes and no in an utterance.
 pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
     let Some(vocabulary) = vocabulary(language) else { return Answers::default() };
     let mut answers = Answers::default();
-    let mut has_doubt = false;
     let mut has_objection = false;
     for clause in words.chunk_by(|_, next| next.boundary == Boundary::Word) {
-        let kinds = classify(clause, vocabulary, language);
+        let kinds: Vec<Kind> =
+            classify(clause, vocabulary, language).into_iter().map(|(kind, _)| kind).collect();
         let has = |kind| kinds.contains(&kind);
-        has_doubt |= has(Kind::Doubt);
+        answers.has_doubt |= has(Kind::Doubt);
         has_objection |= has(Kind::Objection);
         let is_bare = !has(Kind::Content) && !has(Kind::Doubt);
         let is_negated = has(Kind::Negation);
@@ -100,11 +126,12 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
                 Kind::Agreement if is_bare && !is_negated => Answer::Yes,
                 Kind::Disagreement if is_bare && !is_negated => Answer::No,
                 Kind::Negation if is_bare && !has(Kind::Disagreement) => Answer::No,
+                Kind::Guess if is_bare && kinds.iter().all(|it| it.is_neutral()) => Answer::Yes,
                 _ => continue,
             };
             // "No internet" and "das ist ja teuer" are not answers.
             let is_determiner = answer == Answer::No && kinds.get(1) == Some(&Kind::Content);
-            answers.is_clear |= is_bare || (index == 0 && !is_determiner);
+            answers.is_clear |= !has(Kind::Guess) && (is_bare || (index == 0 && !is_determiner));
             if !answers.found.contains(&answer) {
                 answers.found.push(answer);
             }
@@ -113,8 +140,24 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
         has_objection |= is_negated;
     }
     let is_contradicted = has_objection && answers.found == [Answer::Yes];
-    answers.is_clear &= answers.found.len() == 1 && !has_doubt && !is_contradicted;
+    answers.is_clear &= answers.found.len() == 1 && !answers.has_doubt && !is_contradicted;
     answers
+}
+
+/// Returns the words after the yes or no with which an utterance begins, such as "I need support"
+/// in "No, that's wrong, I need support". They are empty if the utterance says nothing else.
+pub(crate) fn after_answer(words: &[Word], language: Language) -> &[Word] {
+    let Some(vocabulary) = vocabulary(language) else { return words };
+    let mut start = 0;
+    for clause in words.chunk_by(|_, next| next.boundary == Boundary::Word) {
+        let kinds = classify(clause, vocabulary, language);
+        if kinds.iter().any(|(kind, _)| *kind == Kind::Content) {
+            let answer = kinds.iter().take_while(|(kind, _)| matches!(kind, Kind::Plain(_)));
+            return &words[start + answer.map(|(_, length)| length).sum::<usize>()..];
+        }
+        start += clause.len();
+    }
+    &[]
 }
 
 /// The role of a word or expression in an answer.
@@ -124,6 +167,7 @@ enum Kind {
     Agreement,
     Disagreement,
     Negation,
+    Guess,
     Doubt,
     /// "But" and its translations.
     Objection,
@@ -131,24 +175,36 @@ enum Kind {
     Content,
 }
 
+impl Kind {
+    fn is_neutral(self) -> bool {
+        matches!(self, Self::Guess | Self::StopWord)
+    }
+}
+
 fn vocabulary(language: Language) -> Option<&'static Vocabulary> {
     match language {
         Language::English => Some(&ENGLISH),
         Language::German => Some(&GERMAN),
         Language::Russian => Some(&RUSSIAN),
+        Language::French => Some(&FRENCH),
         Language::Other => None,
     }
 }
 
-/// Splits a clause into expressions, preferring the longest.
-fn classify(mut clause: &[Word], vocabulary: &Vocabulary, language: Language) -> Vec<Kind> {
+/// Splits a clause into expressions, preferring the longest. Returns each with its number of words.
+fn classify(
+    mut clause: &[Word],
+    vocabulary: &Vocabulary,
+    language: Language,
+) -> Vec<(Kind, usize)> {
     let lists = [
         (vocabulary.yes, Kind::Plain(Answer::Yes)),
         (vocabulary.no, Kind::Plain(Answer::No)),
         (vocabulary.agreement, Kind::Agreement),
         (vocabulary.disagreement, Kind::Disagreement),
+        (vocabulary.guess, Kind::Guess),
         (vocabulary.doubt, Kind::Doubt),
-        ("but|aber|но", Kind::Objection),
+        ("but|aber|но|mais", Kind::Objection),
     ];
     let mut kinds = Vec::new();
     while let Some(first) = clause.first() {
@@ -171,7 +227,7 @@ fn classify(mut clause: &[Word], vocabulary: &Vocabulary, language: Language) ->
             None if language.is_stop_word(&first.text) => (1, Kind::StopWord),
             None => (1, Kind::Content),
         };
-        kinds.push(kind);
+        kinds.push((kind, length));
         clause = &clause[length..];
     }
     kinds

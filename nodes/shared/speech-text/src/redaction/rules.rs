@@ -41,6 +41,23 @@ pub(super) fn sensitive_numbers<'a>(
     cues: &'a [Cue],
     kept: KeptNumbers,
 ) -> impl Iterator<Item = &'a Number> {
+    let decisions = decide(tokens, numbers, cues, kept);
+    let is_sensitive =
+        move |index: &usize| decisions.is_card_data[*index] || decisions.is_private[*index];
+    (0..numbers.len()).filter(is_sensitive).map(|index| &numbers[index])
+}
+
+/// Returns true if one of the numbers is part of a card number, or a secret such as a PIN.
+pub(super) fn has_card_data(tokens: &[Token<'_>], numbers: &[Number], cues: &[Cue]) -> bool {
+    decide(tokens, numbers, cues, KeptNumbers::default()).is_card_data.contains(&true)
+}
+
+fn decide<'a>(
+    tokens: &'a [Token<'a>],
+    numbers: &'a [Number],
+    cues: &'a [Cue],
+    kept: KeptNumbers,
+) -> Decisions<'a> {
     let none = vec![false; numbers.len()];
     let mut decisions =
         Decisions { tokens, numbers, cues, is_card_data: none.clone(), is_private: none };
@@ -50,10 +67,7 @@ pub(super) fn sensitive_numbers<'a>(
     decisions.mark_secrets();
     decisions.mark_repetitions();
     decisions.mark_undecided(&runs);
-
-    let is_sensitive =
-        move |index: &usize| decisions.is_card_data[*index] || decisions.is_private[*index];
-    (0..numbers.len()).filter(is_sensitive).map(|index| &numbers[index])
+    decisions
 }
 
 /// Digits that one side said with nothing but pauses, fillers and the other side in between.

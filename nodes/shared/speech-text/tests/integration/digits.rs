@@ -27,18 +27,62 @@ fn digits_are_read_from_numerals_and_words() {
         "2305: двадцать три ноль пять | номер 23 05
          12340: сто двадцать три сорок",
     );
-    check(&digits_grammar("fr", 3, 6), "123: 1 2 3\n-: un deux trois");
+    check(
+        &digits_grammar("fr", 3, 6),
+        "123: 1 2 3 | un deux trois | cent vingt-trois | C'est le douze, trois
+         219717: vingt et un, quatre-vingt-dix-sept, dix-sept
+         718005: soixante et onze quatre-vingts zéro cinq
+         305: trois cent cinq",
+    );
+    check(&digits_grammar("es", 3, 6), "123: 1 2 3 | es el 123\n-: uno dos tres");
     assert_eq!(hints(&digits_grammar("en", 3, 6)), "");
 }
 
 #[test]
-fn doubtful_digits_are_rejected() {
+fn doubtful_digits_are_confirmed_or_rejected() {
     check(
         &digits_grammar("en", 3, 6),
-        "-: 12 | 1234567 | one to three four | for five six seven | 123 or 124 | 123, no, 124
+        "-: 12 | 1234567 | 123 or 124 | 123, no, 124
          -: not 123 | 12.50 | $123 | -123 | 10:30 | 123rd | A123 | two thousand five | 123 double
-         -: eight hundred five | Oh, one two three | double twenty one | ١٢٣",
+         -: eight hundred five | double twenty one | ١٢٣
+         1234?: one to three four | 12 and then 34
+         4567?: for five six seven
+         0123?: Oh, one two three
+         3456?: 12 and then 3456 | I don't think it's 3456",
     );
+}
+
+#[test]
+fn answer_with_one_number_of_the_right_length_is_that_number() {
+    check(
+        &digits_grammar("en", 6, 6),
+        "482193: Let me see, 482193 | It should be 482193 | Oh, 482193 | It's for account 482193
+         482193: One moment, 482193 | 482193, one second | I have 2 accounts, the first is 482 193
+         482193: let me double check, it is four eight two one nine three I think | No, 482193
+         482193: I paid $20 from 482193 | 482193, yes, 482193
+         482193?: for eight to one nine three | 482193 482193 | not 482194 but 482193
+         -: 482193 or 482194 | It is not 482193 | Let me see, 48219 | 4821937 | I do not have it",
+    );
+    check(&digits_grammar("de", 6, 6), "482193: Moment, das müsste 48 21 93 sein");
+    check(&digits_grammar("ru", 6, 6), "482193: Один момент, кажется 482193");
+}
+
+#[test]
+fn single_digit_may_be_written_as_another_word() {
+    check(
+        &digits_grammar("en", 1, 1),
+        "1: Won. | one
+         2: to | Too.
+         4: For. | Probably a four | Let me think, 4 | I would go for four | Oh four
+         8: Ate
+         4?: Or...
+         5?: Bye. | Bye! | I waited five minutes | 5, 5, 5
+         2?: Thank you too
+         -: One moment | that one | I want to complain | bye for now",
+    );
+    check(&digits_grammar("de", 1, 1), "4?: Wir.");
+    check(&digits_grammar("fr", 1, 2), "5: je donne un cinq | cinq sur cinq\n1: Un.\n7: cette");
+    check(&digits_grammar("en", 6, 6), "-: to\nsilence: Bye.");
 }
 
 #[test]

@@ -120,6 +120,10 @@ fn yes_and_no_need_no_phrases() {
         "yes: Yes. | yeah sure | That's right | Correct | OK | yes please | Yes, billing | I do
          no: No. | Nope | no thanks | That's not right | No, I don't want that | Absolutely not
          no: that's wrong | I don't | No, I said support
+         yes: I think so | Mm-hmm | Mhm.
+         no: Not yet | I don't think so
+         yes?: Probably | I guess so
+         no?: Probably not
          yes?no: yes, I mean no | yes but not that
          yes?: Yes, maybe | Yes, but I need sales
          no?: I have no internet
@@ -139,6 +143,12 @@ fn yes_and_no_need_no_phrases() {
          silence: да, нет.
          -: не знаю | может быть",
     );
+    check(
+        &answers("fr"),
+        "yes: Oui. | oui, c'est ça | D'accord | tout à fait | Oui merci
+         no: Non. | non merci | pas du tout | Ce n'est pas ça
+         -: Je ne sais pas | peut-être",
+    );
     check(&grammar("fr", &[("yes", &["oui"]), ("no", &["non"])]), "yes: Oui.\nno: non merci");
     check(&grammar("en", &[("yes", &["yes", "book it"])]), "yes: book it | yes\n-: no");
 }
@@ -149,7 +159,8 @@ fn invented_text_never_routes() {
         &english(),
         "silence: Thanks for watching! | Thank you for watching. Please support us. | you | ... | Um.
          silence: [BLANK_AUDIO] | (phone ringing) | ♪ broken heart ♪ | Subtitles by the Amara.org community
-         silence: billing billing billing billing billing billing billing billing billing",
+         silence: la la la la la la la la la | you you you you you you you you you
+         billing?: billing billing billing billing billing billing billing billing billing",
     );
     check(&german(), "silence: Vielen Dank fürs Zuschauen! | Untertitel im Auftrag des ZDF, 2017");
     check(
@@ -178,7 +189,9 @@ fn echoed_hints_never_route() {
     check(&one_phrase, "billing: billing");
     check(
         &english(),
-        "silence: Billing, invoice, question about my bill. | support, broken, does not work
+        "silence: Invoice, question about my bill, support. | question about my bill, support, broken
+         billing?: Billing, invoice, question about my bill.
+         support: Support! Broken! Does not work! | does not work, broken, support
          billing?: Billing, invoice. | billing, invoice, question about
          billing: Billing, billing!",
     );

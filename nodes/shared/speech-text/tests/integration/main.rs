@@ -1,5 +1,6 @@
 //! Tests the crate through its public interface.
 
+mod dialogue;
 mod digits;
 mod intents;
 mod properties;
@@ -21,13 +22,15 @@ fn digits_grammar(language: &str, digits_min: u32, digits_max: u32) -> SpeechGra
     SpeechGrammar { digits_min, digits_max, ..grammar(language, &[]) }
 }
 
-/// Returns the intent or digits of a match, `INTENT?ALTERNATIVE` for an uncertain one, `-` for no
-/// match and `silence` for no speech.
+/// Returns the intent, digits or value of a match, `ANSWER?ALTERNATIVE` for an uncertain one,
+/// `!COMMAND` for a command, `-` for no match and `silence` for no speech.
 fn summary(grammar: &SpeechGrammar, text: &str) -> String {
     let result = speech_text::interpret(grammar, text);
+    let answer = format!("{}{}{}", result.intent, result.digits, result.value);
     match result.outcome() {
-        RecognitionOutcome::Match => result.intent + &result.digits,
-        RecognitionOutcome::Uncertain => format!("{}?{}", result.intent, result.alternative),
+        RecognitionOutcome::Match if result.command != 0 => format!("!{}", result.command().word()),
+        RecognitionOutcome::Match => answer,
+        RecognitionOutcome::Uncertain => format!("{answer}?{}", result.alternative),
         RecognitionOutcome::NoMatch => "-".to_owned(),
         RecognitionOutcome::NoSpeech => "silence".to_owned(),
         other => format!("{other:?}"),

@@ -27,7 +27,10 @@ impl SttEngine {
             detail: error.to_string(),
         })?;
         // Matching a large grammar takes too long for a thread that serves other live tasks.
-        let matching = move || (speech_text::interpret(&grammar, &heard.text), grammar);
+        let matching = move || {
+            let heard = speech_text::Heard { text: &heard.text, is_doubtful: heard.is_doubtful };
+            (speech_text::interpret_heard(&grammar, heard), grammar)
+        };
         let matched = tokio::task::spawn_blocking(matching).await;
         let (mut result, grammar) =
             matched.map_err(|_| Reason::Permanent("matching the utterance failed".into()))?;

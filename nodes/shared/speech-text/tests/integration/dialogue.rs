@@ -1,0 +1,163 @@
+//! Corrections, commands and slots.
+
+use core_types::v1::{RecognitionOutcome, SlotType, SpeechGrammar};
+use speech_text::{Heard, interpret, interpret_heard};
+
+use crate::{
+    check, digits_grammar, grammar,
+    intents::{english, german, russian},
+};
+
+fn with_commands(grammar: SpeechGrammar) -> SpeechGrammar {
+    SpeechGrammar { accepts_commands: true, ..grammar }
+}
+
+fn offering(answer: &str, grammar: SpeechGrammar) -> SpeechGrammar {
+    SpeechGrammar { offered_answer: answer.to_owned(), ..with_commands(grammar) }
+}
+
+/// Returns the grammar of a slot on Monday, 1 March 2027.
+fn slot(slot_type: SlotType) -> SpeechGrammar {
+    let today = "2027-03-01".to_owned();
+    SpeechGrammar { slot_type: slot_type.into(), today, ..with_commands(grammar("en", &[])) }
+}
+
+#[test]
+fn confirmation_of_an_intent_accepts_a_correction() {
+    check(
+        &offering("billing", english()),
+        "support: No, I need support | Support | no I need support | No, that's wrong, it's broken
+         support?: Not billing, support | no support | Yes, but I also need support
+         yes: Yes | Yes, billing | Billing | my invoice | I think so | Yes, the invoice is broken
+         no: No | No, not billing | No, that's wrong | No, I want to know the weather
+         no?: Not billing
+         yes?: Probably | Yes, but not today
+         !agent: Operator | No, an agent please
+         !repeat: Sorry?
+         -: What is the weather like? | I am not sure",
+    );
+    check(&offering("billing", german()), "cancel: Nein, ich möchte kündigen\nyes: Ja, genau");
+    check(&offering("billing", russian()), "support: Нет, мне нужна поддержка\nno: Нет");
+    let french = grammar("fr", &[("billing", &["facture"]), ("support", &["ne marche pas"])]);
+    check(
+        &offering("billing", french),
+        "yes: Oui\nno: Non | Non, pas la facture\nsupport: Non, mon téléphone ne marche pas",
+    );
+}
+
+#[test]
+fn confirmation_of_a_value_accepts_a_correction() {
+    check(
+        &offering("5", digits_grammar("en", 1, 1)),
+        "yes: Yes | five | Yes, five | Yes, that's the one | fine
+         9: No, nine | nine
+         9?: Yes, nine
+         no: No | No, not five",
+    );
+    check(
+        &offering("2027-03-02", slot(SlotType::Date)),
+        "2027-03-03: No, Wednesday | Wednesday | no Wednesday please
+         2027-03-03?: Yes, Wednesday
+         yes: Yes | Yes, tomorrow | Tuesday
+         no: No | No, not Tuesday",
+    );
+    check(
+        &offering("John Smith", slot(SlotType::Text)),
+        "Joan Smith: No, it's Joan Smith | Joan Smith
+         yes: Yes, that's my name | John Smith
+         no: No, that's not my name | No, that's wrong
+         silence: Thank you.",
+    );
+}
+
+#[test]
+fn agent_and_repeat_work_at_every_kind_of_question() {
+    let yes_or_no = grammar("en", &[("yes", &[]), ("no", &[])]);
+    let digits = digits_grammar("en", 1, 1);
+    for grammar in [english(), yes_or_no, digits, slot(SlotType::Date), slot(SlotType::Text)] {
+        check(
+            &with_commands(grammar),
+            "!agent: Agent | Agent! Representative! Human! | I want to speak to a real person
+             !agent: agent agent agent agent agent agent agent agent | Can I talk to someone?
+             !agent: This is useless, get me an operator | No, I want an agent
+             !agent: Let me talk to a human about this mess
+             !repeat: Repeat | Could you say that again, please? | Pardon? | One more time
+             !repeat: Sorry, I didn't catch that | What?",
+        );
+    }
+    check(
+        &with_commands(german()),
+        "!agent: Mitarbeiter | Ich möchte mit einem Menschen sprechen | Verbinden Sie mich mit jemandem
+         !repeat: Wiederholen | Wie bitte? | Können Sie das noch einmal sagen?",
+    );
+    check(
+        &with_commands(russian()),
+        "!agent: Оператор | Соедините меня с живым человеком\n!repeat: Повторите, пожалуйста | Ещё раз",
+    );
+    check(
+        &with_commands(grammar("fr", &[("billing", &["facture"])])),
+        "!agent: Un conseiller, s'il vous plaît | Je veux parler à quelqu'un
+         !repeat: Pouvez-vous répéter ? | Je n'ai pas compris",
+    );
+}
+
+#[test]
+fn answer_that_mentions_a_command_is_not_one() {
+    check(
+        &with_commands(english()),
+        "-: I don't want an agent | no agent | The agent was rude | I need a repeat prescription
+         billing: I want to talk to an agent about my invoice | Sorry, billing",
+    );
+    check(
+        &with_commands(digits_grammar("en", 1, 1)),
+        "5: The agent was great, five\n1?: one person",
+    );
+    check(&english(), "-: Agent | Repeat");
+}
+
+#[test]
+fn intent_of_the_menu_takes_precedence_over_a_command() {
+    let menu = grammar(
+        "en",
+        &[
+            ("people", &["agent", "representative", "human"]),
+            ("prescription", &["repeat", "prescription"]),
+            ("reception", &["operator"]),
+        ],
+    );
+    check(
+        &with_commands(menu.clone()),
+        "people: Agent! Representative! Human! | Agent, representative, human. | a real person
+         people: agent agent agent agent agent agent agent agent
+         reception: Operator
+         prescription: Repeat
+         !repeat: Pardon?",
+    );
+    check(&offering("people", menu), "yes: Agent!\nreception: No, the operator");
+}
+
+#[test]
+fn free_text_keeps_an_address_but_never_card_data() {
+    let text = slot(SlotType::Text);
+    for address in ["Hauptstrasse 12, 10115 Berlin", "1600 Main Street, apartment 204, 90210"] {
+        assert_eq!(interpret(&text, address).value, address);
+    }
+    for card in ["4539 1488 0343 6467", "It's 4539, then 1488 and 0343 with 6467", "My PIN is 4711"]
+    {
+        let result = interpret(&text, card);
+        assert_eq!((result.outcome(), result.value.as_str()), (RecognitionOutcome::NoMatch, ""));
+        assert!(!result.text.contains(char::is_numeric), "{}", result.text);
+    }
+}
+
+#[test]
+fn doubt_of_the_engine_requires_a_confirmation() {
+    let outcome = |grammar: &SpeechGrammar, text| {
+        let mut heard = Heard::default();
+        (heard.text, heard.is_doubtful) = (text, true);
+        interpret_heard(grammar, heard).outcome()
+    };
+    assert_eq!(outcome(&english(), "billing"), RecognitionOutcome::Uncertain);
+    assert_eq!(outcome(&digits_grammar("en", 1, 1), "five"), RecognitionOutcome::Uncertain);
+    assert_eq!(outcome(&offering("billing", english()), "yes"), RecognitionOutcome::Match);
+}
