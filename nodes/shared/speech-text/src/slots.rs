@@ -1,6 +1,28 @@
 //! Reads the value of a slot from a caller's answer: a date, a time, an amount or free text.
+//!
+//! One grammar serves English, German, Russian and French. The `lexer` looks words up in the
+//! language's `vocabulary`, and returns tokens that are the same in every language. The modules
+//! `date`, `time` and `amount` each recognise their phrases in the tokens, and `mentions` picks
+//! the value that the caller meant if there are several, as in "not Monday, Tuesday". In other
+//! languages, only values in digits are understood.
+//!
+//! No library is used, because none answers this question. The `duckling` crate has these
+//! languages, but it extracts every entity from a written text. It leaves corrections, negations
+//! and vague answers to its user, and it would add a regex engine and a second calendar library.
+
+mod amount;
+mod date;
+mod free_text;
+mod lexer;
+mod mentions;
+mod numbers;
+mod time;
+mod token;
+mod vocabulary;
 
 pub use jiff::civil::Date;
+
+use self::vocabulary::Vocabulary;
 
 /// The kind of value that a question asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +59,17 @@ pub struct SlotValue {
     pub alternative: Option<String>,
 }
 
-/// Returns the value in `text`, or `None` if it has none, or only a vague or impossible one.
-pub fn parse(slot_type: SlotType, text: &str, _context: &SlotContext<'_>) -> Option<SlotValue> {
-    (slot_type == SlotType::Text).then(|| SlotValue { value: text.to_owned(), alternative: None })
+/// Returns the value in `text`, or `None` if it has none, or only a vague or impossible one. The
+/// cost is linear in the length of `text`.
+pub fn parse(slot_type: SlotType, text: &str, context: &SlotContext<'_>) -> Option<SlotValue> {
+    let vocabulary = Vocabulary::of(context.language);
+    let tokens = || lexer::tokens(text, vocabulary);
+    match slot_type {
+        SlotType::Date => mentions::choose(&date::DateGrammar::new(context, vocabulary), &tokens()),
+        SlotType::Time => mentions::choose(&time::TimeGrammar(vocabulary), &tokens()),
+        SlotType::Amount => mentions::choose(&amount::AmountGrammar(vocabulary), &tokens()),
+        SlotType::Text => {
+            free_text::clean(text, vocabulary).map(|value| SlotValue { value, alternative: None })
+        }
+    }
 }

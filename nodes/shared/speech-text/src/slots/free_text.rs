@@ -1,0 +1,155 @@
+//! Removes the words around a name, an address or other free text. The rest keeps its spelling.
+
+use super::vocabulary::{FreeTextWords, Vocabulary};
+use crate::{
+    language::HESITATIONS,
+    tokenizer::{Boundary, Word, starts_with, words},
+};
+
+/// A longer answer is refused, because cutting it would change it.
+const MAX_TEXT_CHARS: usize = 200;
+
+/// Fewer single letters are more likely initials than a spelled word.
+const MIN_SPELLED_LETTERS: usize = 3;
+
+/// Returns the value in `text` on one line, or `None` if the caller gave none.
+pub(super) fn clean(text: &str, vocabulary: &Vocabulary) -> Option<String> {
+    let phrases = &vocabulary.free_text;
+    // "Er" and "um" are also words, so only those that punctuation sets off are hesitations.
+    let all: Vec<Word> = words(text, vocabulary.language).collect();
+    let is_hesitation = |index: usize| {
+        HESITATIONS.contains(&all[index].text)
+            && (ends_clause(&all[index + 1..])
+                || all[index].text.starts_with(['ä', 'ö', 'э'])
+                || matches!(all[index].text.as_str(), "uh" | "uhm" | "umm" | "erm"))
+    };
+    let spoken: Vec<Word> =
+        (0..all.len()).filter(|index| !is_hesitation(*index)).map(|it| all[it].clone()).collect();
+
+    let value = without_introduction(text, after_corrections(&spoken, phrases), phrases);
+    let value = without_closing(value, phrases);
+    let is_only = |list: &str| phrase_length(value, list) == Some(value.len());
+    if value.is_empty() || is_only(phrases.refusals) || is_only(phrases.interjections) {
+        return None;
+    }
+    let value = with_spelling(text, value, phrases);
+    (value.chars().count() <= MAX_TEXT_CHARS).then_some(value)
+}
+
+/// Returns the words after the last clause such as "no, wait".
+fn after_corrections<'a>(words: &'a [Word], phrases: &FreeTextWords) -> &'a [Word] {
+    let restart = (1..words.len()).rev().find_map(|index| {
+        let rest = &words[index + phrase_length(&words[index..], phrases.corrections)?..];
+        // "No. 5" and a final "sorry" correct nothing.
+        let is_clause = ends_clause(&words[index..]) && rest.first()?.boundary == Boundary::Clause;
+        is_clause.then_some(rest)
+    });
+    restart.unwrap_or(words)
+}
+
+fn without_introduction<'a>(text: &str, mut words: &'a [Word], phrases: &FreeTextWords) -> &'a [Word] {
+    // An engine that writes no capitals gives no sign of where a name starts.
+    let has_capitals = text.contains(char::is_uppercase);
+    let starts_value = |rest: &[Word]| {
+        let first = rest.first().and_then(|word| text[word.range.clone()].chars().next());
+        !has_capitals || first.is_none_or(|c| !c.is_lowercase()) || ends_clause(rest)
+    };
+    let introduction = |words: &[Word]| {
+        let weak = phrase_length(words, phrases.weak_introductions);
+        let weak = weak.filter(|length| starts_value(&words[*length..]));
+        phrase_length(words, phrases.introductions).max(subject_length(words, phrases)).max(weak)
+    };
+    while phrase_length(words, phrases.refusals) != Some(words.len()) {
+        let interjection = phrase_length(words, phrases.interjections).filter(|length| {
+            let rest = &words[*length..];
+            ends_clause(rest) || introduction(rest).is_some()
+        });
+        let Some(length) = introduction(words).or(interjection) else { break };
+        words = &words[length..];
+    }
+    words
+}
+
+/// Returns the length of an introduction such as "my last name is".
+fn subject_length(words: &[Word], phrases: &FreeTextWords) -> Option<usize> {
+    (0..=3).rev().find_map(|qualifiers| {
+        let is_qualifier = |index| phrase_length(words.get(index..)?, phrases.qualifiers);
+        (0..qualifiers).try_for_each(|index| is_qualifier(index).map(drop))?;
+        let end = qualifiers + phrase_length(&words[qualifiers..], phrases.subjects)?;
+        // Russian has no verb here, and "my name's Anna" loses it in the tokenizer.
+        let needs_no_verb =
+            phrases.verbs.is_empty() || ends_clause(&words[end..]) || words[end - 1].text == "name";
+        Some(end + phrase_length(&words[end..], phrases.verbs).or(needs_no_verb.then_some(0))?)
+    })
+}
+
+fn without_closing<'a>(mut words: &'a [Word], phrases: &FreeTextWords) -> &'a [Word] {
+    // "Here" is a closing in "Anna Berg here", but not at the end of a sentence.
+    const MAX_NAME_WORDS: usize = 3;
+    while let Some(start) = (words.len().saturating_sub(5).max(1)..words.len()).find(|start| {
+        let rest = &words[*start..];
+        phrase_length(rest, phrases.closings) == Some(rest.len())
+            && (ends_clause(rest) || *start <= MAX_NAME_WORDS || !matches!(rest[0].text.as_str(), "here" | "hier" | "speaking"))
+    }) {
+        words = &words[..start];
+    }
+    words
+}
+
+/// Joins letters at the end into a word. In "Ann Smith, S-M-Y-T-H", it replaces the similar word.
+fn with_spelling(text: &str, words: &[Word], phrases: &FreeTextWords) -> String {
+    let is_letter = |word: &&Word| {
+        let mut chars = text[word.range.clone()].chars();
+        chars.next().is_some_and(char::is_alphabetic) && chars.next().is_none()
+    };
+    let (said, letters) = words.split_at(words.len() - words.iter().rev().take_while(is_letter).count());
+    if letters.len() < MIN_SPELLED_LETTERS {
+        return original_text(text, words);
+    }
+    let spelled: String = letters.iter().map(|letter| letter.text.as_str()).collect();
+    let capitalised: String =
+        spelled.chars().take(1).flat_map(char::to_uppercase).chain(spelled.chars().skip(1)).collect();
+    if said.is_empty() {
+        return capitalised;
+    }
+
+    // Drop a clause such as "that is" before the letters.
+    let clause = said.iter().rposition(|word| word.boundary != Boundary::Word).unwrap_or(0);
+    let is_introduction = clause > 0 && without_introduction(text, &said[clause..], phrases).is_empty();
+    let said = if is_introduction { &said[..clause] } else { said };
+    let similarity = |word: &Word| strsim::normalized_levenshtein(&word.text, &spelled);
+    match said.iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b))) {
+        Some(word) if word.text == spelled => original_text(text, said),
+        Some(word) if similarity(word) >= 0.5 => {
+            original_text(text, said).replacen(&text[word.range.clone()], &capitalised, 1)
+        }
+        _ => original_text(text, words),
+    }
+}
+
+/// Returns `words` as they are written in `text`, with the punctuation between them.
+fn original_text(text: &str, words: &[Word]) -> String {
+    let mut original = String::new();
+    let mut end = words.first().map_or(0, |word| word.range.start);
+    // The parts of a contraction share one range.
+    for word in words {
+        let Some(gap) = text.get(end..word.range.start) else { continue };
+        // A gap with letters had a hesitation, whose commas go with it.
+        original.push_str(if gap.contains(char::is_alphanumeric) { " " } else { gap });
+        original.push_str(&text[word.range.clone()]);
+        end = word.range.end;
+    }
+    let parts = original.split(|c: char| c.is_whitespace() || c.is_control());
+    parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the number of words in the longest phrase of `list` with which `words` begins.
+fn phrase_length(words: &[Word], list: &str) -> Option<usize> {
+    let phrases = list.split(", ").filter(|phrase| starts_with(words, phrase));
+    phrases.map(|phrase| phrase.split(' ').count()).max()
+}
+
+/// Returns true if punctuation or the end of the text comes before `rest`.
+fn ends_clause(rest: &[Word]) -> bool {
+    rest.first().is_none_or(|word| word.boundary != Boundary::Word)
+}
