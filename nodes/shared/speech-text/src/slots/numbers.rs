@@ -49,9 +49,8 @@ fn sum(first: Numeral, next: Token, language: Language) -> Option<Token> {
     };
     let increase = match (language, first.value % 100, addend) {
         _ if first.is_written => return None,
-        // French counts "quatre-vingts", "soixante-douze" and "dix-sept".
+        // The French "quatre-vingts" is four times twenty.
         (Language::French, 4, 20) => 76,
-        (Language::French, 60 | 80, 10..=16) | (Language::French, 10, 7..=9) => addend,
         (Language::German, 0, 1..100) if first.value > 0 => addend,
         _ if continues(first.value.try_into().ok()?, addend.try_into().ok()?, language) => addend,
         _ => return None,

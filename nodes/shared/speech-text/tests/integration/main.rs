@@ -6,6 +6,7 @@ mod intents;
 mod properties;
 mod redaction;
 mod search;
+mod slots;
 
 use core_types::v1::{GrammarIntent, RecognitionOutcome, SpeechGrammar};
 
