@@ -36,7 +36,8 @@ impl Grammar for AmountGrammar {
         let rest = if start.len() == tokens.len() { skip(rest, Currency) } else { rest };
         let used = &tokens[..tokens.len() - rest.len()];
 
-        let is_number = |token: &Token| matches!(token, Number(_) | Scale(_) | Separator(_) | Point);
+        let is_number =
+            |token: &Token| matches!(token, Number(_) | Scale(_) | Separator(_) | Point);
         Some(match rest {
             [Unit(_) | OClock | Minutes, rest @ ..] if used.len() == 1 => (Phrase::Unrelated, rest),
             [Percent, rest @ ..] => (Phrase::Unusable, rest),
@@ -84,7 +85,9 @@ fn digit_groups(tokens: &[Token]) -> Parsed<'_, Readings> {
     let readings = match groups[..] {
         [] | [_] => return None,
         _ if matches!(rest, [Cents | Scale(_), ..]) => return None,
-        [_, cents] if cents.width == 2 && cents.value > 0 => [Some(digits * CENT), Some(digits * ONE)],
+        [_, cents] if cents.width == 2 && cents.value > 0 => {
+            [Some(digits * CENT), Some(digits * ONE)]
+        }
         // "One twenty-five fifty".
         [hundreds, tens, cents] if hundreds.width == 1 && tens.value > 9 && cents.value > 9 => {
             [Some(digits * CENT), None]
@@ -108,7 +111,9 @@ fn with_cents(tokens: &[Token], language: Language) -> Parsed<'_, Readings> {
         {
             (amount.saturating_add(cents.value * CENT), tail)
         }
-        ([And, Number(cents), tail @ ..], _) if cents.width <= 2 && rest[0] == Currency && !tail.starts_with(&[Other]) => {
+        ([And, Number(cents), tail @ ..], _)
+            if cents.width <= 2 && rest[0] == Currency && !tail.starts_with(&[Other]) =>
+        {
             (amount.saturating_add(cents.value * CENT), tail)
         }
         _ => (amount, rest),

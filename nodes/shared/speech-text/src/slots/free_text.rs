@@ -9,6 +9,12 @@ use crate::{
 /// A longer answer is refused, because cutting it would change it.
 const MAX_TEXT_CHARS: usize = 200;
 
+/// The most words in a name such as "Anna Maria Berg".
+const MAX_NAME_WORDS: usize = 3;
+
+/// The most words in an e-mail address such as `a.m.berg@example.co.uk`.
+const MAX_EMAIL_WORDS: usize = 6;
+
 /// Fewer single letters are more likely initials than a spelled word.
 const MIN_SPELLED_LETTERS: usize = 3;
 
@@ -26,13 +32,15 @@ pub(super) fn clean(text: &str, vocabulary: &Vocabulary) -> Option<String> {
     let spoken: Vec<Word> =
         (0..all.len()).filter(|index| !is_hesitation(*index)).map(|it| all[it].clone()).collect();
 
-    let value = without_introduction(text, after_corrections(&spoken, phrases), phrases);
-    let value = without_closing(value, phrases);
+    let answer = after_corrections(&spoken, phrases);
+    let value = without_closing(without_introduction(text, answer, phrases), phrases);
     let is_only = |list: &str| phrase_length(value, list) == Some(value.len());
     if value.is_empty() || is_only(phrases.refusals) || is_only(phrases.interjections) {
         return None;
     }
-    let value = with_spelling(text, value, phrases);
+    let has_parts = subject_length(answer, phrases).is_some();
+    let value = if has_parts { without_subjects(value, phrases) } else { value.to_vec() };
+    let value = with_spelling(text, &value, phrases);
     (value.chars().count() <= MAX_TEXT_CHARS).then_some(value)
 }
 
@@ -47,12 +55,17 @@ fn after_corrections<'a>(words: &'a [Word], phrases: &FreeTextWords) -> &'a [Wor
     restart.unwrap_or(words)
 }
 
-fn without_introduction<'a>(text: &str, mut words: &'a [Word], phrases: &FreeTextWords) -> &'a [Word] {
+fn without_introduction<'a>(
+    text: &str,
+    mut words: &'a [Word],
+    phrases: &FreeTextWords,
+) -> &'a [Word] {
     // An engine that writes no capitals gives no sign of where a name starts.
     let has_capitals = text.contains(char::is_uppercase);
     let starts_value = |rest: &[Word]| {
         let first = rest.first().and_then(|word| text[word.range.clone()].chars().next());
-        !has_capitals || first.is_none_or(|c| !c.is_lowercase()) || ends_clause(rest)
+        let is_email = rest.len() <= MAX_EMAIL_WORDS && text.contains('@');
+        !has_capitals || first.is_none_or(|c| !c.is_lowercase()) || ends_clause(rest) || is_email
     };
     let introduction = |words: &[Word]| {
         let weak = phrase_length(words, phrases.weak_introductions);
@@ -77,19 +90,34 @@ fn subject_length(words: &[Word], phrases: &FreeTextWords) -> Option<usize> {
         (0..qualifiers).try_for_each(|index| is_qualifier(index).map(drop))?;
         let end = qualifiers + phrase_length(&words[qualifiers..], phrases.subjects)?;
         // Russian has no verb here, and "my name's Anna" loses it in the tokenizer.
-        let needs_no_verb =
-            phrases.verbs.is_empty() || ends_clause(&words[end..]) || words[end - 1].text == "name";
+        let needs_no_verb = phrases.verbs.is_empty()
+            || (qualifiers > 0 && ends_clause(&words[end..]))
+            || words[end - 1].text == "name";
         Some(end + phrase_length(&words[end..], phrases.verbs).or(needs_no_verb.then_some(0))?)
     })
 }
 
+/// Removes the second introduction from "my first name is Anna, and my last name is Berg".
+fn without_subjects(mut words: &[Word], phrases: &FreeTextWords) -> Vec<Word> {
+    let mut kept = Vec::new();
+    while let [word, rest @ ..] = words {
+        kept.push(word.clone());
+        let conjunction = phrase_length(rest, "and, und, и, а, et");
+        let clause = &rest[conjunction.unwrap_or(0)..];
+        let subject = subject_length(clause, phrases).filter(|_| conjunction.is_some() || ends_clause(rest));
+        words = subject.map_or(rest, |length| &clause[length..]);
+    }
+    kept
+}
+
 fn without_closing<'a>(mut words: &'a [Word], phrases: &FreeTextWords) -> &'a [Word] {
     // "Here" is a closing in "Anna Berg here", but not at the end of a sentence.
-    const MAX_NAME_WORDS: usize = 3;
     while let Some(start) = (words.len().saturating_sub(5).max(1)..words.len()).find(|start| {
         let rest = &words[*start..];
         phrase_length(rest, phrases.closings) == Some(rest.len())
-            && (ends_clause(rest) || *start <= MAX_NAME_WORDS || !matches!(rest[0].text.as_str(), "here" | "hier" | "speaking"))
+            && (ends_clause(rest)
+                || *start <= MAX_NAME_WORDS
+                || !matches!(rest[0].text.as_str(), "here" | "hier" | "speaking"))
     }) {
         words = &words[..start];
     }
@@ -102,20 +130,26 @@ fn with_spelling(text: &str, words: &[Word], phrases: &FreeTextWords) -> String 
         let mut chars = text[word.range.clone()].chars();
         chars.next().is_some_and(char::is_alphabetic) && chars.next().is_none()
     };
-    let (said, letters) = words.split_at(words.len() - words.iter().rev().take_while(is_letter).count());
+    let (said, letters) =
+        words.split_at(words.len() - words.iter().rev().take_while(is_letter).count());
     if letters.len() < MIN_SPELLED_LETTERS {
         return original_text(text, words);
     }
     let spelled: String = letters.iter().map(|letter| letter.text.as_str()).collect();
-    let capitalised: String =
-        spelled.chars().take(1).flat_map(char::to_uppercase).chain(spelled.chars().skip(1)).collect();
+    let capitalised: String = spelled
+        .chars()
+        .take(1)
+        .flat_map(char::to_uppercase)
+        .chain(spelled.chars().skip(1))
+        .collect();
     if said.is_empty() {
         return capitalised;
     }
 
     // Drop a clause such as "that is" before the letters.
     let clause = said.iter().rposition(|word| word.boundary != Boundary::Word).unwrap_or(0);
-    let is_introduction = clause > 0 && without_introduction(text, &said[clause..], phrases).is_empty();
+    let is_introduction =
+        clause > 0 && without_introduction(text, &said[clause..], phrases).is_empty();
     let said = if is_introduction { &said[..clause] } else { said };
     let similarity = |word: &Word| strsim::normalized_levenshtein(&word.text, &spelled);
     match said.iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b))) {
@@ -134,7 +168,7 @@ fn original_text(text: &str, words: &[Word]) -> String {
     // The parts of a contraction share one range.
     for word in words {
         let Some(gap) = text.get(end..word.range.start) else { continue };
-        // A gap with letters had a hesitation, whose commas go with it.
+        // A gap with letters has words that were removed, and their commas go with them.
         original.push_str(if gap.contains(char::is_alphanumeric) { " " } else { gap });
         original.push_str(&text[word.range.clone()]);
         end = word.range.end;

@@ -100,7 +100,8 @@ fn marks(gap: &str, has_pause: bool) -> Vec<Token> {
         '%' => Some(Token::Percent),
         _ => None,
     });
-    let mut marks: Vec<Token> = has_pause.then_some(Token::Pause).into_iter().chain(symbol).collect();
+    let mut marks: Vec<Token> =
+        has_pause.then_some(Token::Pause).into_iter().chain(symbol).collect();
     // A symbol belongs to the next number in ", $5", and to the previous one in "5 €, ".
     if !gap.ends_with(['$', '€', '£']) {
         marks.reverse();
@@ -163,7 +164,9 @@ fn compound(word: &str, vocabulary: &Vocabulary) -> Option<Vec<Token>> {
                 joints.split(' ').find_map(|joint| Some((joint, word.split_once(joint)?)))
             {
                 let tail = tail.strip_prefix("und").unwrap_or(tail);
-                return Some([part(head)?, vocabulary.lookup(joint)?.to_vec(), part(tail)?].concat());
+                return Some(
+                    [part(head)?, vocabulary.lookup(joint)?.to_vec(), part(tail)?].concat(),
+                );
             }
             if let Some([day @ Token::Weekday(_)]) =
                 word.strip_suffix("morgen").and_then(|day| vocabulary.lookup(day))
@@ -196,6 +199,12 @@ fn disambiguate(mut tokens: Vec<Token>, vocabulary: &Vocabulary) -> Vec<Token> {
     for index in 0..tokens.len() {
         let (before, after) = (&tokens[..index], &tokens[index + 1..]);
         tokens[index] = match (before, tokens[index], after) {
+            // "Fifty a month" and "$50 for two tickets" do not continue the number.
+            ([.., Number(_) | Currency], Article, [Unit(_), ..])
+            | ([.., Number(_) | Currency], Filler, [Number(_), ..]) => Neutral,
+            (_, From, [Number(_), To, ..]) => Vague,
+            (_, From, _) | ([.., In], At | Neutral, [Number(_) | Article, ..]) => Filler,
+
             (_, Article, [Unit(_) | Hundred | Scale(_) | Currency | Cents | OClock, ..]) => {
                 number(1)
             }

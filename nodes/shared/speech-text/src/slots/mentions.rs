@@ -5,6 +5,7 @@ use super::{
     token::{
         Parsed,
         Token::{self, *},
+        skip,
     },
 };
 
@@ -126,12 +127,13 @@ fn scan<G: Grammar>(grammar: &G, tokens: &[Token]) -> Vec<Mention<G::Fields>> {
         is_unusable |= matches!(preceding, [.., Before | After | Vague | Minus]);
         let mut mention = Mention { fields, link, is_bare, is_negated, is_unusable };
         if let Some(last) = mentions.last_mut() {
-            let is_range = matches!(preceding, [To | Separator('-')])
+            let is_range = matches!(skip(preceding, Pause), [To | Separator('-')])
                 || (last.is_unusable && preceding == [And]);
             if is_adjacent && is_range {
                 (last.is_unusable, mention.is_unusable) = (true, true);
             }
-            mention.is_negated |= last.is_negated && link == Link::Alternative && is_adjacent && preceding == [Or];
+            mention.is_negated |=
+                last.is_negated && link == Link::Alternative && is_adjacent && preceding == [Or];
         }
         if !(is_open && mentions.last_mut().is_some_and(|last| absorb::<G>(last, mention))) {
             mentions.push(mention);

@@ -57,7 +57,11 @@ fn sum(first: Numeral, next: Token, language: Language) -> Option<Token> {
     };
     let value = first.value + increase;
     let width = first.width.max(Numeral::spoken(value).width);
-    Some(if let Ordinal(_) = next { Ordinal(value) } else { Number(Numeral { value, width, ..first }) })
+    Some(if let Ordinal(_) = next {
+        Ordinal(value)
+    } else {
+        Number(Numeral { value, width, ..first })
+    })
 }
 
 /// Reads a number with its scales and its fraction, in units of [`ONE`]. Examples are "1,234.50",

@@ -173,7 +173,8 @@ fn relative_clock(tokens: &[Token], language: Language) -> Parsed<'_, Option<Clo
             }
         }
     };
-    let (hour, rest) = hour(rest)?;
+    // "10 to 12:30" is a range.
+    let (hour, rest) = hour(rest).filter(|(_, rest)| !matches!(rest, [Separator(_), ..]))?;
     Some((clock(hour, offset), skip(rest, OClock)))
 }
 
@@ -198,7 +199,9 @@ fn digital_clock(tokens: &[Token]) -> Parsed<'_, Option<Clock>> {
         {
             (minutes.value, skip(rest, Minutes))
         }
-        [Separator(_), Number(next), rest @ ..] if next.width != 2 && tokens[1] != Separator('-') => {
+        [Separator(_), Number(next), rest @ ..]
+            if next.width != 2 && tokens[1] != Separator('-') =>
+        {
             return Some((None, rest));
         }
         [Pause, Number(minutes), rest @ ..] if matches!(minutes.value, 15 | 25..60) => {
@@ -226,7 +229,9 @@ fn hour(tokens: &[Token]) -> Parsed<'_, Numeral> {
     match tokens {
         [Number(hour), rest @ ..] => Some((*hour, rest)),
         // Noon is "012", because a leading zero marks the 24-hour clock.
-        [NamedHour(hour), rest @ ..] => Some((Numeral { width: 3, ..Numeral::spoken(*hour) }, rest)),
+        [NamedHour(hour), rest @ ..] => {
+            Some((Numeral { width: 3, ..Numeral::spoken(*hour) }, rest))
+        }
         _ => None,
     }
 }

@@ -34,6 +34,8 @@ pub(super) enum Token {
     Month(i64),
     /// "Last" is -1, "this" is 0, "next" is 1, and "after next" is 2.
     Relative(i64),
+    /// "The one after", which is a week after the day that the caller has just named.
+    OneAfter,
     Unit(Unit),
     /// The Russian "дня", which means "days" or "in the afternoon". The lexer replaces it.
     DaysOrAfternoon,
@@ -49,6 +51,8 @@ pub(super) enum Token {
     Minutes,
     Period(Period),
     At,
+    /// "From", which starts a range in "from ten to five". The lexer replaces it.
+    From,
     To,
     Before,
     After,

@@ -95,7 +95,9 @@ fn amounts_are_read_from_their_spoken_forms() {
     let mut random = fastrand::Rng::with_seed(67);
     for whole in (1..200).chain((0..500).map(|_| random.usize(200..1_000_000))) {
         let cents = whole * 7 % 99 + 1;
-        for (language, currency) in LANGUAGES.into_iter().zip(["dollars", "Euro", "рублей", "euros"]) {
+        for (language, currency) in
+            LANGUAGES.into_iter().zip(["dollars", "Euro", "рублей", "euros"])
+        {
             let read = |text: &str| summary(SlotType::Amount, text, &context(language, TODAY));
             let text = spelling::cardinal(language, whole);
             assert_eq!(read(&text), whole.to_string(), "{text}");
@@ -124,7 +126,8 @@ fn a_weekday_is_within_a_week_on_the_requested_side_of_today() {
 fn random_words_give_a_valid_value_or_none() {
     let mut random = fastrand::Rng::with_seed(67);
     let answers = tuning_set();
-    let odd = ["0", "00", "99999999999999999999", "-", ".", ":", "$", "٣", "½", "\u{0}", "e\u{301}"];
+    let odd =
+        ["0", "00", "99999999999999999999", "-", ".", ":", "$", "٣", "½", "\u{0}", "e\u{301}"];
     for language in LANGUAGES {
         let texts = answers.iter().filter(|(heading, ..)| heading[0] == language);
         let words: Vec<&str> = texts.flat_map(|(.., text)| text.split(' ')).chain(odd).collect();

@@ -39,7 +39,10 @@ pub(super) enum DayOfMonth {
     Number(i64),
     Last,
     /// A day such as "the first Monday". For the last one, `nth` is -1.
-    NthWeekday { nth: i64, weekday: i64 },
+    NthWeekday {
+        nth: i64,
+        weekday: i64,
+    },
 }
 
 /// A distance from another day.
@@ -74,7 +77,11 @@ impl DateFields {
             self.day = self.day.or(other.day);
             self.month = self.month.or(other.month);
             self.year = self.year.or(other.year);
-        } else if self.relative.is_none() && self.days_from_today.is_none() && self.shift.is_none() {
+        } else if self.weekday.is_none() && self.relative.is_some() {
+            // "Not this Friday, the one after."
+            (self.weekday, self.relative) = (other.weekday, other.relative);
+        } else if self.relative.is_none() && self.days_from_today.is_none() && self.shift.is_none()
+        {
             self.weekday = self.weekday.or(other.weekday);
             self.week = self.week.or(other.week);
         }
@@ -105,17 +112,28 @@ impl DateFields {
                             let days = (self.weekday? - weekday_of(*date) + 3).rem_euclid(7) - 3;
                             add(*date, 0, days)
                         };
-                        dates.first().copied().into_iter().chain(dates.first().and_then(nearest)).collect()
+                        dates
+                            .first()
+                            .copied()
+                            .into_iter()
+                            .chain(dates.first().and_then(nearest))
+                            .collect()
                     }
                     Some(_) => dates.into_iter().chain(named_day).collect(),
                 }
             }
             // "A Tuesday in March" is vague.
             _ if self.month.is_some() || self.year.is_some() => Vec::new(),
-            (None, Some(shift)) => return self.shifted_dates(shift, named_day, &weekdays, today, language),
+            (None, Some(shift)) => {
+                return self.shifted_dates(shift, named_day, &weekdays, today, language);
+            }
             (None, None) => match named_day {
                 Some(day) if self.weekday.is_none_or(|it| weekday_of(day) == it) => vec![day],
-                _ => weekdays.into_iter().take(if named_day.is_some() { 1 } else { 2 }).chain(named_day).collect(),
+                _ => weekdays
+                    .into_iter()
+                    .take(if named_day.is_some() { 1 } else { 2 })
+                    .chain(named_day)
+                    .collect(),
             },
         };
         if let Some(shift) = self.shift.filter(|shift| !shift.is_from_today) {
@@ -135,7 +153,8 @@ impl DateFields {
         };
         let occurrences = |day: DayOfMonth, month: Option<i64>| {
             let direction = if is_past { -1 } else { 1 };
-            let indexes = (0..=MAX_MONTHS_SEARCHED).map(move |it| month_index(origin) + direction * it);
+            let indexes =
+                (0..=MAX_MONTHS_SEARCHED).map(move |it| month_index(origin) + direction * it);
             indexes
                 .filter(move |index| month.is_none_or(|month| index % 12 + 1 == month))
                 .filter_map(move |index| day.in_month(index / 12, index % 12 + 1))
@@ -163,7 +182,8 @@ impl DateFields {
         let Some(weekday) = self.weekday else { return Vec::new() };
         let in_this_week = weekday - weekday_of(context.today);
         // The next and the last such day, other than today.
-        let (ahead, behind) = ((in_this_week - 1).rem_euclid(7) + 1, in_this_week.rem_euclid(7) - 7);
+        let (ahead, behind) =
+            ((in_this_week - 1).rem_euclid(7) + 1, in_this_week.rem_euclid(7) - 7);
         let nearest = if context.prefers_past { behind } else { ahead };
         let days = match (self.week, self.relative) {
             // A day of "this week" that is over may be meant as the next such day.
@@ -178,7 +198,9 @@ impl DateFields {
             (None, Some(1)) if in_this_week <= 0 => vec![ahead],
             // On a Monday, "next Friday" is this week's or next week's. German and French speakers
             // more often mean the nearer one, unless they could have said "tomorrow".
-            (None, Some(1)) if matches!(language, Language::German | Language::French) && ahead > 1 => {
+            (None, Some(1))
+                if matches!(language, Language::German | Language::French) && ahead > 1 =>
+            {
                 vec![ahead, ahead + 7]
             }
             (None, Some(1)) => vec![ahead + 7, ahead],

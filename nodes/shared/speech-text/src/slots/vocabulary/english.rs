@@ -37,6 +37,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[Relative(1)], "next, following"),
         (&[Relative(2)], "after next"),
         (&[Relative(1), Unit(Weeks)], "coming week, this coming week, upcoming week"),
+        (&[OneAfter], "one after, next one, following one"),
         (&[Unit(Days)], "day*"),
         (&[Unit(Weeks)], "week*"),
         (&[Unit(Fortnights)], "fortnight*"),
@@ -63,6 +64,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[Period(Evening)], "evening*"),
         (&[Period(Night)], "night"),
         (&[At], "at, around, about, by"),
+        (&[From], "from"),
         (&[To], "to, till, til, until, through"),
         (&[Quarters(1), To], "quarter of"),
         (&[Before], "before"),
@@ -100,7 +102,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             &[Pause],
             "but, so, because, since, if, though, although, however, then, how about, what about",
         ),
-        (&[Filler], "the, of, on, from, for, time, no later than, not until, not till, not before"),
+        (&[Filler], "the, of, on, for, time, no later than, not until, not till, not before"),
         (
             &[Neutral],
             "i am, may i, may we, i may, may be, not know, not sure, not mind, not matter, not \
@@ -112,7 +114,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (
             &[Other],
             "good morning, good afternoon, good evening, a second, one second, one sec, one \
-             moment, a minute, one minute please, this one, that one, first one, next one, last \
+             moment, a minute, one minute please, this one, that one, first one, last \
              one, any one, which one, earliest one, latest one, first thing, at first",
         ),
     ],

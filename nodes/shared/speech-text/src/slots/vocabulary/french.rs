@@ -36,6 +36,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[Relative(0)], "ce, cet, cette, qui vient"),
         (&[Relative(1)], "prochain*, suivant*"),
         (&[Relative(1), Unit(Weeks)], "semaine qui vient"),
+        (&[OneAfter], "celui d après"),
         (&[Unit(Days)], "jour*"),
         (&[Unit(Weeks)], "semaine*"),
         (&[Unit(Months)], "mois"),

@@ -43,6 +43,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[Relative(0)], "dies~, kommend~"),
         (&[Relative(1)], "nächst~, naechst~, folgend~"),
         (&[Relative(2)], "übernächst~"),
+        (&[OneAfter], "den danach, den darauf, der danach"),
         (&[Unit(Days)], "tag*"),
         (&[Unit(Weeks)], "woche*"),
         (&[Unit(Months)], "monat*"),

@@ -39,7 +39,9 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
         ("fr", 1) => String::new(),
         _ => part(count),
     };
-    let scale = |words: &str| word(words, super::LANGUAGES.iter().take_while(|it| **it != language).count());
+    let scale = |words: &str| {
+        word(words, super::LANGUAGES.iter().take_while(|it| **it != language).count())
+    };
     let space = if language == "de" { "" } else { " " };
     match (language, number) {
         (_, ..20) => word(small, number),
@@ -53,9 +55,10 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
                 "- сто двести триста четыреста пятьсот шестьсот семьсот восемьсот девятьсот";
             join(" ", &[word(hundreds, number / 100), part(number % 100)])
         }
-        (_, ..1_000) => {
-            join(space, &[prefix(number / 100), scale("hundred hundert - cent"), part(number % 100)])
-        }
+        (_, ..1_000) => join(
+            space,
+            &[prefix(number / 100), scale("hundred hundert - cent"), part(number % 100)],
+        ),
         _ => {
             let thousand = scale("thousand tausend тысяч mille");
             join(space, &[prefix(number / 1_000), thousand, part(number % 1_000)])
@@ -65,7 +68,9 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
 
 fn ordinal(language: &str, number: usize) -> String {
     let table = match language {
-        "en" => "- first second third fourth fifth sixth seventh eighth ninth tenth eleventh twelfth",
+        "en" => {
+            "- first second third fourth fifth sixth seventh eighth ninth tenth eleventh twelfth"
+        }
         "de" => "- ersten zweiten dritten vierten fünften sechsten siebten achten",
         "ru" => "- первого второго третьего четвёртого пятого шестого седьмого восьмого",
         _ => "- premier",
@@ -73,7 +78,7 @@ fn ordinal(language: &str, number: usize) -> String {
     let regular = cardinal(language, number);
     match (language, number) {
         _ if number < table.split(' ').count() => word(table, number),
-        ("en" | "ru", 21..30 | 31) => {
+        ("en" | "ru", 21..) if number != 30 => {
             format!("{} {}", cardinal(language, number / 10 * 10), ordinal(language, number % 10))
         }
         ("en", _) => regular.replace("ty", "tie") + "th",
@@ -95,8 +100,12 @@ pub(super) fn year(language: &str, year: usize) -> String {
 
 pub(super) fn dates(language: &str, month: usize, day: usize) -> [String; 2] {
     let months = match language {
-        "en" => "January February March April May June July August September October November December",
-        "de" => "Januar Februar März April Mai Juni Juli August September Oktober November Dezember",
+        "en" => {
+            "January February March April May June July August September October November December"
+        }
+        "de" => {
+            "Januar Februar März April Mai Juni Juli August September Oktober November Dezember"
+        }
         "ru" => "января февраля марта апреля мая июня июля августа сентября октября ноября декабря",
         _ => "janvier février mars avril mai juin juillet août septembre octobre novembre décembre",
     };
