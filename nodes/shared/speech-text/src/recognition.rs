@@ -194,6 +194,7 @@ impl Utterance<'_> {
             language: &language,
             today: grammar.today.parse().ok()?,
             prefers_past: grammar.prefers_past,
+            offered: &grammar.offered_answer,
         };
         let slot = slots::parse(slot_type, text, &context)?;
         // Free text is stored without redaction, so that an address keeps its numbers.

@@ -48,6 +48,9 @@ pub struct SlotContext<'a> {
     /// True if the question asks for a past date, such as a date of birth. "Monday" and "March 3"
     /// then mean the last such day instead of the next one.
     pub prefers_past: bool,
+    /// The value that was just read back to the caller, or an empty string. A correction such as
+    /// "no, the 4th" or "no, in the morning" changes only a part of it.
+    pub offered: &'a str,
 }
 
 /// The value of a slot.
@@ -65,9 +68,17 @@ pub fn parse(slot_type: SlotType, text: &str, context: &SlotContext<'_>) -> Opti
     let vocabulary = Vocabulary::of(context.language);
     let tokens = || lexer::tokens(text, vocabulary);
     match slot_type {
-        SlotType::Date => mentions::choose(&date::DateGrammar::new(context, vocabulary), &tokens()),
-        SlotType::Time => mentions::choose(&time::TimeGrammar(vocabulary), &tokens()),
-        SlotType::Amount => mentions::choose(&amount::AmountGrammar(vocabulary), &tokens()),
+        SlotType::Date => mentions::choose(
+            &date::DateGrammar::new(context, vocabulary),
+            &tokens(),
+            context.offered,
+        ),
+        SlotType::Time => {
+            mentions::choose(&time::TimeGrammar(vocabulary), &tokens(), context.offered)
+        }
+        SlotType::Amount => {
+            mentions::choose(&amount::AmountGrammar(vocabulary), &tokens(), context.offered)
+        }
         SlotType::Text => {
             free_text::clean(text, vocabulary).map(|value| SlotValue { value, alternative: None })
         }

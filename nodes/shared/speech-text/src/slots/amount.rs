@@ -60,6 +60,10 @@ impl Grammar for AmountGrammar {
         readings
     }
 
+    fn offered_fields(&self, _: &str) -> Option<Readings> {
+        None
+    }
+
     fn readings(&self, readings: Readings) -> Vec<String> {
         let amounts = readings.into_iter().flatten();
         let valid = amounts.filter(|amount| *amount < LIMIT && amount % CENT == 0);

@@ -5,7 +5,7 @@ mod relative;
 
 use self::calendar::{DateFields, DayOfMonth};
 use super::{
-    SlotContext,
+    Date, SlotContext,
     mentions::{Grammar, Phrase},
     time,
     token::{
@@ -31,7 +31,10 @@ impl Grammar for DateGrammar<'_> {
     type Fields = DateFields;
 
     fn phrase<'a>(&self, tokens: &'a [Token]) -> Parsed<'a, Phrase<DateFields>> {
-        let date = self.day_and_month(skip(tokens, At)).or_else(|| relative::distance(tokens)).or_else(|| self.relative_date(tokens));
+        let date = self
+            .day_and_month(skip(tokens, At))
+            .or_else(|| relative::distance(tokens))
+            .or_else(|| self.relative_date(tokens));
         if let Some((fields, rest)) = date {
             return Some((Phrase::Explicit(fields), rest));
         }
@@ -58,6 +61,21 @@ impl Grammar for DateGrammar<'_> {
 
     fn complete(fields: DateFields, neighbour: DateFields) -> DateFields {
         fields.complete(neighbour)
+    }
+
+    fn offered_fields(&self, value: &str) -> Option<DateFields> {
+        let date: Date = value.parse().ok()?;
+        let (day, month) = (Some(DayOfMonth::Number(date.day().into())), Some(date.month().into()));
+        let none = DateFields::default();
+        // A month or a year that the caller need not have said does not bind the correction.
+        let year = Some(date.year().into());
+        [
+            DateFields { day, ..none },
+            DateFields { day, month, ..none },
+            DateFields { day, month, year, ..none },
+        ]
+        .into_iter()
+        .find(|fields| fields.dates(self.context, self.language) == [date])
     }
 
     fn readings(&self, fields: DateFields) -> Vec<String> {
@@ -300,4 +318,3 @@ fn long_year(tokens: &[Token]) -> Parsed<'_, i64> {
     };
     Some((year, skip(rest, Unit(Years))))
 }
-

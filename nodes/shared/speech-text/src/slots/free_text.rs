@@ -104,7 +104,8 @@ fn without_subjects(mut words: &[Word], phrases: &FreeTextWords) -> Vec<Word> {
         kept.push(word.clone());
         let conjunction = phrase_length(rest, "and, und, и, а, et");
         let clause = &rest[conjunction.unwrap_or(0)..];
-        let subject = subject_length(clause, phrases).filter(|_| conjunction.is_some() || ends_clause(rest));
+        let subject =
+            subject_length(clause, phrases).filter(|_| conjunction.is_some() || ends_clause(rest));
         words = subject.map_or(rest, |length| &clause[length..]);
     }
     kept

@@ -23,6 +23,9 @@ pub(super) trait Grammar {
     /// Adds what the caller did not repeat, such as the month in "March 3rd, no, the 4th".
     fn complete(fields: Self::Fields, neighbour: Self::Fields) -> Self::Fields;
 
+    /// Returns the fields of a stored value that a correction may keep.
+    fn offered_fields(&self, value: &str) -> Option<Self::Fields>;
+
     /// Returns the values that `fields` can mean, the most likely one first.
     fn readings(&self, fields: Self::Fields) -> Vec<String>;
 }
@@ -58,8 +61,15 @@ enum Link {
 
 /// Returns the value that the caller meant. Of several values, that is the last one, or the first
 /// one if "or" joins them. The next best value is the second reading.
-pub(super) fn choose<G: Grammar>(grammar: &G, tokens: &[Token]) -> Option<SlotValue> {
+pub(super) fn choose<G: Grammar>(
+    grammar: &G,
+    tokens: &[Token],
+    offered: &str,
+) -> Option<SlotValue> {
     let mut mentions = join_clauses::<G>(scan(grammar, tokens));
+    if let Some(offered) = grammar.offered_fields(offered) {
+        mentions.iter_mut().for_each(|it| it.fields = G::complete(it.fields, offered));
+    }
     mentions.retain(|mention| !mention.is_negated);
     let replaced = mentions.iter().rposition(|mention| mention.link == Link::Replacement);
     mentions.drain(..replaced.unwrap_or(0));

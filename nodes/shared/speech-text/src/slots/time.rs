@@ -67,13 +67,23 @@ impl Grammar for TimeGrammar {
 
     fn complete(fields: TimeFields, neighbour: TimeFields) -> TimeFields {
         match (fields.clock, neighbour.clock) {
-            (None, clock) => TimeFields { clock, ..fields },
+            (None, clock) if fields.period.is_some() => TimeFields { clock, ..fields },
+            (None, _) => fields,
             (Some(_), None) => TimeFields { period: fields.period.or(neighbour.period), ..fields },
             (Some(_), Some(_)) => match times(neighbour)[..] {
-                [only] => TimeFields { near: Some(only), ..fields },
+                [only] => TimeFields { near: fields.near.or(Some(only)), ..fields },
                 _ => fields,
             },
         }
+    }
+
+    fn offered_fields(&self, value: &str) -> Option<TimeFields> {
+        let time: jiff::civil::Time = value.parse().ok()?;
+        let minutes = i64::from(time.hour()) * HOUR + i64::from(time.minute());
+        // "No, in the morning" may move the time to the other half of the day.
+        let clock = Some(Clock { minutes: minutes % HALF_DAY, is_24_hour: false });
+        let period = if minutes < HALF_DAY { token::Period::Morning } else { token::Period::Pm };
+        Some(TimeFields { clock, period: Some(period), near: None })
     }
 
     fn readings(&self, fields: TimeFields) -> Vec<String> {

@@ -16,7 +16,7 @@ fn slot_type(name: &str) -> SlotType {
 }
 
 fn context(language: &str, today: Date) -> SlotContext<'_> {
-    SlotContext { language, today, prefers_past: false }
+    SlotContext { language, today, prefers_past: false, offered: "" }
 }
 
 /// Returns `VALUE`, `VALUE or ALTERNATIVE`, or `-` for no value.
@@ -48,13 +48,33 @@ fn tuning_answers_have_their_values() {
     for (heading, expected, text) in tuning_set() {
         let today = heading[2].parse().expect("the heading has a date");
         let prefers_past = heading.get(3) == Some(&"past");
-        let context = SlotContext { language: heading[0], today, prefers_past };
+        let context = SlotContext { prefers_past, ..context(heading[0], today) };
         let actual = summary(slot_type(heading[1]), text, &context);
         if actual != expected {
             failures.push(format!("{heading:?} {text:?} gives {actual}, not {expected}"));
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn a_correction_keeps_the_rest_of_the_offered_value() {
+    for (slot_type, offered, text, expected) in [
+        (SlotType::Date, "2027-05-13", "No, the 30th.", "2027-05-30"),
+        (SlotType::Date, "2027-05-13", "No, June.", "2027-06-13"),
+        (SlotType::Date, "2027-05-13", "No, Friday.", "2027-03-05"),
+        (SlotType::Date, "2027-05-13", "That is right.", "-"),
+        (SlotType::Date, "2027-03-31", "No, the 1st.", "2027-04-01"),
+        (SlotType::Date, "2028-03-02", "No, April 2nd.", "2027-04-02"),
+        (SlotType::Date, "1985-05-13", "No, May 30th.", "1985-05-30"),
+        (SlotType::Date, "1985-05-13", "No, 1995.", "1995-05-13"),
+        (SlotType::Time, "08:30", "No, in the evening.", "20:30"),
+        (SlotType::Time, "20:30", "No, nine.", "21:00 or 09:00"),
+        (SlotType::Time, "20:30", "No, later.", "-"),
+    ] {
+        let context = SlotContext { offered, ..context("en", TODAY) };
+        assert_eq!(summary(slot_type, text, &context), expected, "{text} after {offered}");
+    }
 }
 
 #[test]
@@ -112,7 +132,7 @@ fn a_weekday_is_within_a_week_on_the_requested_side_of_today() {
     let names = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
     for today in date(2027, 12, 25).series(1.day()).take(14) {
         for (name, prefers_past) in names.iter().flat_map(|name| [(name, false), (name, true)]) {
-            let context = SlotContext { language: "en", today, prefers_past };
+            let context = SlotContext { prefers_past, ..context("en", today) };
             let slot = parse(SlotType::Date, name, &context).expect("a weekday is a date");
             let day: Date = slot.value.parse().expect("the value is a date");
             let days = (day - today).get_days() * if prefers_past { -1 } else { 1 };
@@ -137,8 +157,9 @@ fn random_words_give_a_valid_value_or_none() {
                 text += words[random.usize(..words.len())];
                 text += [" ", " ", " ", " ", ", ", ".", "-", ""][random.usize(..8)];
             }
+            let offered = ["", "", "2028-02-29", "23:59"][random.usize(..4)];
             let today = [TODAY, TODAY, Date::MIN, Date::MAX][random.usize(..4)];
-            let context = SlotContext { language, today, prefers_past: random.bool() };
+            let context = SlotContext { language, today, prefers_past: random.bool(), offered };
             for slot_type in TYPES {
                 let Some(slot) = parse(slot_type, &text, &context) else { continue };
                 assert_ne!(Some(&slot.value), slot.alternative.as_ref(), "{text}");
