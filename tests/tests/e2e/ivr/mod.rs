@@ -4,6 +4,7 @@ mod demo_booking;
 pub(crate) mod flow_drafts;
 mod ivr_flows;
 mod secret_dtmf_digits;
+mod slots_guide;
 mod speech_accuracy;
 mod speech_recognition;
 mod voice_bots;

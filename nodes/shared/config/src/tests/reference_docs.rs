@@ -93,6 +93,7 @@ fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages()
     for (page, is_complete) in [
         ("ivr.md", true),
         ("speech.md", true),
+        ("speech-slots.md", true),
         ("voicemail.md", true),
         ("call-monitoring.md", true),
         ("staffing.md", true),

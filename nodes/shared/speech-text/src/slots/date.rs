@@ -119,8 +119,10 @@ impl<'c> DateGrammar<'c> {
                     DateFields { day, month, year: Some(year.value), ..Default::default() };
                 return Some((Phrase::Explicit(fields), rest));
             }
-            [Number(Numeral { value, width: 8, .. }), ref rest @ ..] => {
-                (value / 1_000_000, value / 10_000 % 100, Some(value % 10_000), rest)
+            [Number(Numeral { value, width: width @ (6 | 8), .. }), ref rest @ ..] => {
+                let scale = 10_i64.pow(width - 4);
+                let year = Numeral { value: value % scale, width: width - 4, is_written: true };
+                (value / scale / 100, value / scale % 100, Some(self.full_year(year)), rest)
             }
             [
                 Number(first),

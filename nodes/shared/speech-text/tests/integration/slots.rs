@@ -58,6 +58,20 @@ fn tuning_answers_have_their_values() {
 }
 
 #[test]
+fn answers_in_the_guide_have_their_values() {
+    let guide = include_str!("../../../../../docs/speech-slots.md");
+    let (_, table) = guide.split_once("| Second reading |\n").expect("the guide has the table");
+    let rows: Vec<&str> = table.lines().skip(1).take_while(|line| !line.is_empty()).collect();
+    assert!(rows.len() > 20);
+    for row in rows {
+        let cells: Vec<&str> = row.split('|').map(|cell| cell.trim_matches([' ', '`'])).collect();
+        let [_, name, language, text, value, second, _] = cells[..] else { panic!("{row}") };
+        let expected = if second.is_empty() { value } else { &format!("{value} or {second}") };
+        assert_eq!(summary(slot_type(name), text, &context(language, TODAY)), expected, "{row}");
+    }
+}
+
+#[test]
 fn a_correction_keeps_the_rest_of_the_offered_value() {
     for (slot_type, offered, text, expected) in [
         (SlotType::Date, "2027-05-13", "No, the 30th.", "2027-05-30"),
