@@ -5,6 +5,11 @@ export function storesUserSettings(session: Session): boolean {
   return session.cluster_version >= 15;
 }
 
+/** Returns whether IVR flows can have slot questions, example sentences, thresholds and a destination for "agent". All need cluster version 15. */
+export function hasSpeechDialogue(session: Session): boolean {
+  return session.cluster_version >= 15;
+}
+
 /** Returns whether API tokens can have scopes, and whether webhooks' secrets can be set here. Both need cluster version 15. */
 export function hasIntegrationSettings(session: Session): boolean {
   return session.cluster_version >= 15;

@@ -92,6 +92,7 @@ export const METHOD_ROLES = {
   'FlowDrafts/PublishFlowDraft': 'operator admin',
   'FlowDrafts/DiscardFlowDraft': 'operator admin',
   'Flows/TestFlow': 'operator admin',
+  'Flows/MatchSentences': 'operator admin',
   'Flows/PreviewSpeech': 'operator admin',
   'History/SearchContacts': 'agent viewer supervisor operator auditor admin',
   'History/GetContact': 'agent viewer supervisor operator auditor admin',

@@ -8,6 +8,31 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Ein weiterer Name für die Anmeldung, etwa die E-Mail-Adresse. Sie können ihn jederzeit ändern.',
     'Ещё одно имя для входа, например адрес эл. почты. Его можно изменить в любое время.',
   ],
+  'ask-step.keep': [
+    'Later steps, HTTP lookups and the agent’s screen use the answer under this name.',
+    'Spätere Schritte, HTTP-Abfragen und der Bildschirm des Agenten verwenden die Antwort unter diesem Namen.',
+    'Под этим именем ответ доступен следующим шагам, HTTP-запросам и оператору.',
+  ],
+  'ask-step.always-confirm': [
+    'Callers confirm what they said, even if it was recognised clearly.',
+    'Anrufer bestätigen das Gesagte, auch wenn es eindeutig erkannt wurde.',
+    'Абонент подтверждает сказанное, даже если оно распознано уверенно.',
+  ],
+  'route-threshold': [
+    'Raise it if callers reach the wrong queue. Lower it if they are asked too often.',
+    'Erhöhen Sie den Wert, wenn Anrufer falsch verbunden werden. Senken Sie ihn bei zu vielen Rückfragen.',
+    'Повысьте, если абоненты попадают не в ту очередь. Понизьте, если меню слишком часто переспрашивает.',
+  ],
+  'route-margin': [
+    'If two intents are closer than this, the menu asks. Raise it if it confuses similar intents.',
+    'Liegen zwei Intents näher beieinander, fragt das Menü nach. Erhöhen Sie den Wert, wenn es ähnliche Intents verwechselt.',
+    'Если разрыв между двумя намерениями меньше, меню переспросит. Повысьте, если оно путает похожие намерения.',
+  ],
+  'confirm-threshold': [
+    'Below this score, the menu offers nothing. Raise it if callers are offered unrelated intents.',
+    'Darunter bietet das Menü nichts an. Erhöhen Sie den Wert, wenn Anrufer unpassende Intents angeboten bekommen.',
+    'Ниже этого балла меню ничего не предлагает. Повысьте, если абонентам предлагаются неподходящие намерения.',
+  ],
   'centre.embed_origins': [
     'The origins of your CRM, such as https://crm.example.com. They can act as every agent who logs in to the embedded phone.',
     'Die Origins Ihres CRM, etwa https://crm.example.com. Sie können als jeder Agent handeln, der sich im eingebetteten Telefon anmeldet.',

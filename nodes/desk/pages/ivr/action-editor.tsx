@@ -23,26 +23,37 @@ const REFERENCES: Partial<Record<ActionKind, [kind: string, label: string]>> = {
 interface ActionEditorProps {
   index: number;
   path: string;
-  label: string;
+  label?: string;
   action: Action | undefined;
   /** Returns the steps with the action in its place. */
   place: (steps: readonly Step[], action: Action | undefined) => Step[];
+  /** Stores an action that is not part of a step. */
+  onChange?: (action: Action | undefined) => void;
   /** Whether the action is the whole step, rather than one of its branches. */
   isStep?: boolean;
-  /** Whether the flow may continue with its next step instead. */
-  isOptional?: boolean;
+  /** Says what happens without an action. If unset, the action is required. */
+  emptyLabel?: string;
   canRepeat?: boolean;
 }
 
-export function ActionEditor(props: ActionEditorProps): VNode {
-  const { path, label, action, place, isStep, isOptional, canRepeat } = props;
+/** Returns the function that stores an action, together with any changes that it has made to the steps. */
+function useActionSetter({ place, onChange }: ActionEditorProps): (action: Action | undefined, steps?: readonly Step[]) => void {
   const editor = useFlowEditor();
+  return (action, steps = editor.steps) => {
+    editor.setSteps(place(steps, action));
+    onChange?.(action);
+  };
+}
+
+export function ActionEditor(props: ActionEditorProps): VNode {
+  const { path, label = t.action, action, place, isStep, emptyLabel, canRepeat } = props;
+  const [editor, setAction] = [useFlowEditor(), useActionSetter(props)];
   const openStep = useContext(OpenStepContext);
   const kind = actionKind(action);
   function choose(choice: string): void {
-    if (choice !== 'menu' && choice !== 'say') return editor.setSteps(place(editor.steps, choice ? newAction(choice as ActionKind) : undefined));
+    if (choice !== 'menu' && choice !== 'say') return setAction(choice ? newAction(choice as ActionKind) : undefined);
     const { steps, label: target, start } = appendSequence(place(editor.steps, newAction('jump')), [newStep(editor, choice)]);
-    editor.setSteps(place(steps, { jump: target }));
+    setAction({ jump: target }, steps);
     openStep(start);
   }
   const kinds = [...ACTION_KINDS, ...canRepeat ? ['again' as const] : []];
@@ -51,7 +62,7 @@ export function ActionEditor(props: ActionEditorProps): VNode {
       <Field label={label}>
         {(attributes) => (
           <select {...attributes} value={kind ?? ''} onChange={(event) => choose(event.currentTarget.value)}>
-            {isOptional && <option value="">{t.nextStep}</option>}
+            {emptyLabel && <option value="">{emptyLabel}</option>}
             <Options options={kinds.map((option) => [option, stepNames[option]])} />
             <optgroup label={t.newSteps}><Options options={[['menu', t.submenu], ['say', t.messageThenSteps]]} /></optgroup>
           </select>
@@ -63,10 +74,11 @@ export function ActionEditor(props: ActionEditorProps): VNode {
   );
 }
 
-function TargetFields({ index, path, action, place, kind }: ActionEditorProps & { kind: ActionKind }): VNode {
-  const editor = useFlowEditor();
+function TargetFields(props: ActionEditorProps & { kind: ActionKind }): VNode {
+  const { index, path, action, kind } = props;
+  const [editor, setAction] = [useFlowEditor(), useActionSetter(props)];
   const [key, value] = [keyOf(action, kind), valueOf(action, kind)];
-  const set = (changed: ConfigValue): void => editor.setSteps(place(editor.steps, changed === true ? kind : { [key]: changed }));
+  const set = (changed: ConfigValue): void => setAction(changed === true ? kind : { [key]: changed });
   const frame = { path: `${path}.${key}` };
   const [referenceKind, referenceLabel = ''] = REFERENCES[kind] ?? [];
   if (referenceKind) return <InputFrame {...frame} label={referenceLabel}>{(attributes) => <ReferencePicker {...attributes} kind={referenceKind} value={asText(value)} onChange={set} />}</InputFrame>;
@@ -88,7 +100,7 @@ function TargetFields({ index, path, action, place, kind }: ActionEditorProps & 
     case 'jump': {
       const jumpTo = (target: number): void => {
         const { steps, label } = ensureLabel(editor.steps, target);
-        editor.setSteps(place(steps, { jump: label }));
+        setAction({ jump: label }, steps);
       };
       const options = editor.steps.map((step, target) => [String(target), `${stepTitle(editor, target)} ${describeStep(editor, step).slice(0, SUMMARY_CHARS_MAX)}`] as const);
       return (

@@ -6,7 +6,7 @@ import { Button } from '../ui/button.tsx';
 import { showForm } from '../ui/dialog.tsx';
 import { Field, Options } from '../ui/field.tsx';
 import { ActionEditor } from './action-editor.tsx';
-import { replaceStep, withBranch, withIntentSetting, withOption } from './flow-edits.ts';
+import { replaceStep, withBranch, withIntentSetting, withOption, withoutIdleSpeechSettings } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { BUILT_IN_INTENTS, DTMF_KEYS, branchesOf, isSpokenIntent, type Branch, type Step } from './flow-model.ts';
 import { branchPath, stepPath } from './flow-problems.ts';
@@ -20,7 +20,7 @@ export function BranchEditor({ index, branch }: { index: number, branch: Branch 
   const isOtherwise = branch.group === 'otherwise';
   const editors = (
     <ActionEditor index={index} path={branchPath(index, branch)} label={isOtherwise ? branchTitle(editor.steps[index], branch) : t.action} action={branch.action}
-      isOptional={isOtherwise} canRepeat={branch.group === 'keys'} place={(steps, action) => replaceStep(steps, index, withOption(steps[index], branch, action))} />
+      emptyLabel={isOtherwise ? t.nextStep : undefined} canRepeat={branch.group === 'keys'} place={(steps, action) => replaceStep(steps, index, withOption(steps[index], branch, action))} />
   );
   return isOtherwise ? <div class="ivr-branch-fields" role="group" aria-label={branchTitle(editor.steps[index], branch)}>{editors}</div> : editors;
 }
@@ -51,7 +51,7 @@ export function NamedBranches({ index, group }: { index: number, group: 'keys' |
   }
   function remove(branch: Branch, button: HTMLElement): void {
     const addButton = button.closest('.ivr-branch-list')?.querySelector<HTMLElement>(':scope > p > button');
-    setStep(withBranch(step, branch, undefined));
+    setStep(withoutIdleSpeechSettings(withBranch(step, branch, undefined)));
     requestAnimationFrame(() => addButton?.focus());
   }
   return (

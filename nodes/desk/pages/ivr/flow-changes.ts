@@ -1,14 +1,16 @@
 // Finds out what a draft changes in the published flow.
 import { pathLabel } from '../config/labels.ts';
 import { t as config } from '../config/messages.ts';
-import { asMapping, isEqual } from '../config/values.ts';
+import { asMapping, asText, isEqual } from '../config/values.ts';
 import { t } from './draft-messages.ts';
 import { documentKey } from './flow-documents.ts';
 import { viewOf, type FlowEditor, type FlowView } from './flow-editor-state.ts';
-import { branchesOf, fieldsOf, promptsOf, speechKey, stepKind, valueOf, type Step } from './flow-model.ts';
+import { AGENT_REQUEST, KEYPAD_PROMPT, OUT_OF_SCOPE, branchesOf, fieldsOf, promptsOf, speechKey, spokenIntents, stepKind, type Step } from './flow-model.ts';
+import { examplesOf } from './menu-examples.ts';
 import { t as flowTexts } from './messages.ts';
+import { t as speech } from './speech-messages.ts';
 import { alignSteps } from './step-alignment.ts';
-import { branchTitle, describeBranch, describeCondition, describeStep, describeValue, summariseStep } from './step-descriptions.ts';
+import { branchTitle, describeAgentRequest, describeBranch, describeCondition, describePrompt, describeStep, describeValue, summariseStep } from './step-descriptions.ts';
 
 export type Change = 'added' | 'changed' | 'moved' | 'removed';
 
@@ -34,16 +36,15 @@ export function compareSteps(draft: FlowView, live: FlowView): StepComparison {
 /** Returns the settings of a step in words, by their labels. The label of what the step says or does is empty. */
 function settingsOf(view: FlowView, index: number): Map<string, string> {
   const step = view.steps[index];
-  const described = ['label', 'when', 'keys', 'intents', 'otherwise', speechKey(step), stepKind(step)];
+  const described = ['label', 'when', 'keys', 'intents', 'otherwise', OUT_OF_SCOPE, speechKey(step), stepKind(step)];
   const others = Object.entries(fieldsOf(step)).filter(([key]) => !described.includes(key));
-  const phrases = Object.entries(asMapping(valueOf(step, 'intents'))).map(([name, intent]): [string, string] => (
-    [`${flowTexts.intentNamed(name)}, ${flowTexts.phrases}`, describeValue(asMapping(intent)['phrases'])]));
   return new Map([
     ['', describeStep(view, step)],
     [flowTexts.onlyIf.replace(/:$/, ''), describeCondition(view, step)],
     ...branchesOf(step).map((branch): [string, string] => [branchTitle(step, branch), describeBranch(view, branch)]),
-    ...phrases,
-    ...others.map(([key, value]): [string, string] => [pathLabel('Flow', `steps[${index}].${key}`).split(' › ').at(-1) ?? key, describeValue(value)]),
+    ...others.map(([key, value]): [string, string] => [
+      pathLabel('Flow', `steps[${index}].${key}`).split(' › ').at(-1) ?? key, key === KEYPAD_PROMPT ? describePrompt(view, asText(value)) : describeValue(value),
+    ]),
   ]);
 }
 
@@ -55,12 +56,25 @@ function listDifferences(before: Map<string, string>, after: Map<string, string>
   });
 }
 
+/** Names only the added and the removed examples of a speech menu, because an intent can have a hundred. */
+function listExampleChanges(before: Step | undefined, after: Step | undefined): string[] {
+  return [...spokenIntents(after), undefined].flatMap((intent) => {
+    const [from, to] = [examplesOf(before, intent), examplesOf(after, intent)];
+    const changes = [...to.filter((text) => !from.includes(text)).map((text) => `+ ${text}`), ...from.filter((text) => !to.includes(text)).map((text) => `− ${text}`)];
+    return changes.length ? [`${intent === undefined ? speech.outOfScope : `${flowTexts.intentNamed(intent)}, ${flowTexts.phrases}`}: ${changes.join('; ')}`] : [];
+  });
+}
+
 /** Describes each unpublished change in one line. A changed step also has the old and the new value of each changed setting. */
 export function listChanges(editor: FlowEditor): { change: Change, text: string, details?: string[] }[] {
   const { changes: documents, stored: { live, flow: name }, edited, flow, liveFlow } = editor.draft;
   const [after, before] = [viewOf(editor, edited, live), viewOf(editor, live)];
   const { origins, changes } = compareSteps(after, before);
-  const detailsOf = (index: number): string[] => (changes[index] === 'changed' ? listDifferences(settingsOf(before, origins[index] ?? 0), settingsOf(after, index)) : []);
+  const detailsOf = (index: number, origin = origins[index] ?? 0): string[] => changes[index] !== 'changed' ? [] : [
+    ...listDifferences(settingsOf(before, origin), settingsOf(after, index)), ...listExampleChanges(before.steps[origin], after.steps[index]),
+  ];
+  const agentRequest = flow?.[AGENT_REQUEST];
+  const isAgentRequestChanged = !isEqual(agentRequest, liveFlow?.[AGENT_REQUEST]) || promptsOf(agentRequest).some((prompt) => !isEqual(after.find('Prompt', prompt), before.find('Prompt', prompt)));
   const related = [...documents.values()].flatMap((document) => {
     const [change, title] = [live.has(documentKey(document)) ? 'changed' : 'added', document.title ?? document.name] as const;
     switch (document.kind) {
@@ -72,6 +86,7 @@ export function listChanges(editor: FlowEditor): { change: Change, text: string,
   });
   return [
     ...liveFlow && liveFlow.title !== flow?.title ? [{ change: 'changed' as const, text: t.renamedTo(flow?.title ?? name) }] : [],
+    ...isAgentRequestChanged ? [{ change: liveFlow ? 'changed' as const : 'added' as const, text: `${speech.agentRequest}: ${describeAgentRequest(after, agentRequest)}` }] : [],
     ...changes.flatMap((change, index) => change ? [{ change, text: summariseStep(after, index), details: detailsOf(index) }] : []),
     ...before.steps.flatMap((_, index) => origins.includes(index) ? [] : [{ change: 'removed' as const, text: summariseStep(before, index) }]),
     ...related,

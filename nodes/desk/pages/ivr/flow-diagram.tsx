@@ -5,6 +5,7 @@ import type { CountRow, StepRecord } from '../api/types.ts';
 import type { FieldErrors } from '../config/validation.ts';
 import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
+import { showError } from '../ui/errors.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
@@ -15,6 +16,7 @@ import { PAGE_STEPS, childSequence, pageOf, type Sequence } from './flow-layout.
 import { STEPS_MAX, branchesOf, continuesToNext, phrasesOf, stepKind, textOf, type Action } from './flow-model.ts';
 import { JumpLines } from './jump-lines.tsx';
 import { stepNames, t } from './messages.ts';
+import { t as speech } from './speech-messages.ts';
 import { StartCard } from './start-card.tsx';
 import { StepCard } from './step-card.tsx';
 import { STEP_ICONS, branchTitle, cardKind, outcomesOf, describeStep } from './step-descriptions.ts';
@@ -135,6 +137,7 @@ function AddStep({ diagram: { editor, select }, index, label, showsText }: { dia
   const items = (): { label: string, onSelect: () => void }[] => STEP_TEMPLATES.map((template) => ({
     label: stepNames[template],
     onSelect() {
+      if (template === 'slot' && !editor.isUpgraded) return showError(speech.needsUpgrade);
       editor.setSteps(withTemplate(editor, template, index, false));
       select({ index, isOpen: true });
     },

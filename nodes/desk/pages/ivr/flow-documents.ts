@@ -1,7 +1,7 @@
 // The documents that are edited together: a flow, and the prompts, business hours, queues and phone numbers that change with it.
 import { merge } from '../config/merge.ts';
 import { asList, asMapping, isEqual, withKey, type ConfigDocument, type ConfigValue } from '../config/values.ts';
-import { promptsOf, valueOf, type Step } from './flow-model.ts';
+import { promptsOfFlow, valueOf, type Step } from './flow-model.ts';
 import { mergeSteps, type Side, type StepConflict } from './step-merge.ts';
 
 export const DRAFT_KINDS = ['Flow', 'Prompt', 'Schedule', 'Number', 'Queue'] as const;
@@ -38,10 +38,10 @@ export function newPromptName(flow: string): string {
 /** Returns the flow, and the documents that differ from `others`. Prompts and business hours that the flow no longer uses are left out. */
 export function changedDocuments(flow: string, documents: Documents, others: Documents): Documents {
   const steps = stepsIn(documents, flow);
-  const prompts = new Set(steps.flatMap(promptsOf));
+  const flowKey = documentKey({ kind: 'Flow', name: flow });
+  const prompts = new Set(promptsOfFlow(documents.get(flowKey)));
   const schedules = new Set(steps.map((step) => asMapping(valueOf(step, 'when'))).flatMap((when) => [when['open'], when['closed']]));
   const isUsed = ({ kind, name }: ConfigDocument): boolean => kind === 'Prompt' ? prompts.has(name) : kind !== 'Schedule' || schedules.has(name);
-  const flowKey = documentKey({ kind: 'Flow', name: flow });
   return new Map([...documents].filter(([key, document]) => key === flowKey || (isUsed(document) && !isEqual(document, others.get(key)))));
 }
 

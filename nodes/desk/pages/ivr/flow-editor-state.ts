@@ -1,9 +1,11 @@
 // The state of the flow editor: the draft of the flow and its related documents, and the undo history.
 import { createContext } from 'preact';
 import { useContext, useEffect, useMemo, useRef } from 'preact/hooks';
+import { hasSpeechDialogue } from '../api/cluster-version.ts';
 import type { FieldErrors } from '../config/validation.ts';
 import { asList, type ConfigDocument } from '../config/values.ts';
 import { useDefaultLanguage } from '../prompts/prompt-audio.ts';
+import { useApp } from '../shell/app-context.ts';
 import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { errorMessage } from '../ui/errors.tsx';
 import { useChanges } from '../ui/hooks.ts';
@@ -11,7 +13,7 @@ import { useNames, type Names } from '../ui/names.ts';
 import { documentKey, newPromptName, type Documents, type DraftKind } from './flow-documents.ts';
 import type { FlowDraft } from './flow-draft.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
-import type { Step } from './flow-model.ts';
+import { AGENT_REQUEST, type Step } from './flow-model.ts';
 
 const UNDO_STEPS_MAX = 200;
 /** Typing in one field is undone as a whole, up to a pause of this length. */
@@ -30,6 +32,8 @@ export interface FlowView {
 export interface FlowEditor extends FlowView {
   draft: FlowDraft;
   flow: ConfigDocument;
+  /** Whether the cluster's version accepts slot questions, thresholds, out-of-scope examples and a destination for "agent". */
+  isUpgraded: boolean;
   setFlow: (flow: ConfigDocument) => void;
   setSteps: (steps: readonly Step[]) => void;
   /** The errors by field path. They appear after an attempt to save or publish. */
@@ -57,8 +61,9 @@ export function useFlowEditor(): FlowEditor {
 /** Returns the view of the editor's flow in other documents, such as the published ones. */
 export function viewOf({ draft, names, defaultLanguage }: FlowEditor, ...layers: Documents[]): FlowView {
   const find: FlowView['find'] = (kind, name) => layers.map((layer) => layer.get(documentKey({ kind, name }))).find(Boolean);
-  const steps = asList(find('Flow', draft.stored.flow)?.['steps']);
-  return { steps, layout: layOut(steps), find, names, defaultLanguage };
+  const flow = find('Flow', draft.stored.flow);
+  const steps = asList(flow?.['steps']);
+  return { steps, layout: layOut(steps, flow?.[AGENT_REQUEST]), find, names, defaultLanguage };
 }
 
 export function useFlowEditorState(draft: FlowDraft): FlowEditor {
@@ -78,11 +83,12 @@ export function useFlowEditorState(draft: FlowDraft): FlowEditor {
   const put = (document: ConfigDocument): void => putAs(documentKey(document), document);
   const setFlow = (changed: ConfigDocument): void => putAs(documentKey({ kind: 'Flow', name }), changed);
   const { flow = { kind: 'Flow', name }, failure } = draft;
-  const stepsValue = flow['steps'];
+  const [stepsValue, agentRequest] = [flow['steps'], flow[AGENT_REQUEST]];
   const steps = useMemo(() => asList(stepsValue), [stepsValue]);
   return {
     draft, flow, setFlow, steps, put,
-    layout: useMemo(() => layOut(steps), [steps]),
+    layout: useMemo(() => layOut(steps, agentRequest), [steps, agentRequest]),
+    isUpgraded: hasSpeechDialogue(useApp().session),
     setSteps: (changed) => setFlow({ ...draft.flow ?? flow, steps: [...changed] }),
     errors: new Map(failure ? [...failure.serverErrors, ...draft.problems(failure.action)] : []),
     find: (kind, other) => draft.edited.get(documentKey({ kind, name: other })) ?? draft.stored.live.get(documentKey({ kind, name: other })),

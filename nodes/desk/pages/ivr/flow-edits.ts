@@ -1,10 +1,10 @@
 // Changes the steps of a flow without mutation. Labels are created and moved as needed, so that users never have to manage them.
 import { unusedName } from '../config/identifiers.ts';
-import { asMapping, isEqual, isMapping, withKey, type ConfigValue } from '../config/values.ts';
+import { asList, asMapping, isEqual, isMapping, withKey, type ConfigValue } from '../config/values.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import {
-  CONFIRM_PROMPT, actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf, isSpokenIntent, jumpLabels, keyOf, stepKind, textOf, valueOf,
-  type Action, type Branch, type Step,
+  ALWAYS_CONFIRM, CONFIRM_PROMPT, KEYPAD_PROMPT, OUT_OF_SCOPE, THRESHOLD_KEYS, acceptsSpeech, actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf,
+  isSpokenIntent, jumpLabels, keyOf, spokenIntents, stepKind, textOf, valueOf, type Action, type Branch, type Step,
 } from './flow-model.ts';
 
 type Steps = readonly Step[];
@@ -43,6 +43,19 @@ export function withOption(step: Step | undefined, branch: Omit<Branch, 'action'
   return follows && action !== 'again' ? withField(changed, 'otherwise', action) : changed;
 }
 
+/** Changes the type of a slot question, and removes the settings of the other types. */
+export function withSlotType(step: Step | undefined, type: string): Step {
+  const unused = ['dates', 'choices', ...type === 'text' ? [KEYPAD_PROMPT] : []];
+  const changed = unused.reduce((rest, key) => withField(rest, key, undefined), withField(step, 'type', type));
+  return type === 'choice' ? withField(changed, 'choices', ['', '']) : changed;
+}
+
+/** Removes the speech settings of a question that no longer listens or has no intents. The server refuses them, and the form does not show them. */
+export function withoutIdleSpeechSettings(step: Step): Step {
+  const idle = [...spokenIntents(step).length ? [] : [OUT_OF_SCOPE, ...THRESHOLD_KEYS], ...acceptsSpeech(step) ? [] : [KEYPAD_PROMPT, ALWAYS_CONFIRM]];
+  return idle.reduce((rest, key) => valueOf(rest, key) === undefined ? rest : withField(rest, key, undefined), step);
+}
+
 /** Replaces the name of every prompt that a step or an action can play. */
 export function renamePrompts(step: Step, rename: (name: string) => string): Step {
   const renamed = (value: ConfigValue | undefined): ConfigValue | undefined => {
@@ -56,7 +69,8 @@ export function renamePrompts(step: Step, rename: (name: string) => string): Ste
   if (!isMapping(step)) return step;
   return Object.fromEntries(Object.entries(step).map(([key, value]) => {
     switch (key) {
-      case 'say': case 'ask': case CONFIRM_PROMPT: return [key, renamed(value)];
+      case 'say': case 'ask': case CONFIRM_PROMPT: case KEYPAD_PROMPT: return [key, renamed(value)];
+      case 'choices': return [key, asList(value).map((choice) => renamePrompts(choice, rename))];
       case 'hang-up': return [key, inside(renamed(value), 'prompt')];
       case 'voicemail': case 'message': return [key, inside(value, 'greeting')];
       case 'keys': case 'intents': return [key, inBranches(value)];

@@ -1,5 +1,5 @@
 // Arranges the list of steps as a tree, in which the steps that a jump leads to hang from that jump.
-import { continuesToNext, indexLabels, jumpLabels, textOf, type Step } from './flow-model.ts';
+import { continuesToNext, indexLabels, jumpLabels, textOf, type Action, type Step } from './flow-model.ts';
 
 /** Deeper sequences are drawn below the tree, which limits its width. */
 const DEPTH_MAX = 3;
@@ -26,11 +26,13 @@ export interface FlowLayout {
   reachable: Set<number>;
 }
 
-export function layOut(steps: readonly Step[]): FlowLayout {
+/** `agentRequest` is the flow's action for callers who ask for an agent, which may be the only jump to a step. */
+export function layOut(steps: readonly Step[], agentRequest?: Action): FlowLayout {
   const labels = indexLabels(steps);
+  const agentTargets = jumpLabels(agentRequest).flatMap((label) => labels.get(label) ?? []);
   const targets = steps.map((step) => jumpLabels(step).flatMap((label) => labels.get(label) ?? []));
   const continues = steps.map(continuesToNext);
-  const jumpedTo = new Set(targets.flat());
+  const jumpedTo = new Set([...targets.flat(), ...agentTargets]);
 
   const sequences: Sequence[] = [];
   steps.forEach((_, index) => {
@@ -68,7 +70,7 @@ export function layOut(steps: readonly Step[]): FlowLayout {
   );
 
   // A set also iterates over the items that are added during the iteration.
-  const reachable = new Set(steps.length ? [0] : []);
+  const reachable = new Set(steps.length ? [0, ...agentTargets] : []);
   for (const index of reachable) {
     targets[index]?.forEach((target) => reachable.add(target));
     if (continues[index] && index + 1 < steps.length) reachable.add(index + 1);

@@ -10,8 +10,8 @@ export const DTMF_KEYS = [...'1234567890*#'];
 
 export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'callback', 'flow', 'jump', 'recording', 'do-not-call', 'hang-up'] as const;
 export type ActionKind = typeof ACTION_KINDS[number] | 'again';
-/** An `ask` step is a `menu`, collects `digits` or is a `survey`. */
-export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'sms' | 'unknown';
+/** An `ask` step is a `menu`, collects `digits` or a `slot`, or is a `survey`. */
+export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'slot' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'sms' | 'unknown';
 
 /** The keys that a spoken intent may have beside its action and its `phrases`. */
 export const CONFIRM_PROMPT = 'confirm-prompt';
@@ -20,6 +20,9 @@ export const ALWAYS_CONFIRM = 'always-confirm';
 export const AGENT_REQUEST = 'agent-request';
 /** The key of a question that names the prompt that explains its DTMF keys. */
 export const KEYPAD_PROMPT = 'keypad-prompt';
+/** The key of a speech menu that lists requests which none of its intents covers. */
+export const OUT_OF_SCOPE = 'out-of-scope';
+export const THRESHOLD_KEYS = ['route-threshold', 'route-margin', 'confirm-threshold'] as const;
 /** The spoken intents that need no phrases. */
 export const BUILT_IN_INTENTS = ['yes', 'no'];
 
@@ -60,7 +63,7 @@ export function actionKind(action: Action | undefined): ActionKind | undefined {
 export function stepKind(step: Step | undefined): StepKind {
   const has = (key: string): boolean => valueOf(step, key) !== undefined;
   if (has('say')) return 'say';
-  if (has('ask')) return has('keep') ? 'digits' : has('csat') ? 'survey' : 'menu';
+  if (has('ask')) return has('type') ? 'slot' : has('keep') ? 'digits' : has('csat') ? 'survey' : 'menu';
   return (['http-lookup', 'bot', 'wait', 'set', 'sms'] as const).find(has) ?? actionKind(step) ?? 'unknown';
 }
 
@@ -81,6 +84,19 @@ export function isSpokenIntent(step: Step | undefined, { group }: Pick<Branch, '
   return group === 'intents' && speechKey(step) === 'ask';
 }
 
+export function spokenIntents(step: Step | undefined): string[] {
+  return speechKey(step) === 'ask' ? Object.keys(asMapping(valueOf(step, 'intents'))) : [];
+}
+
+export function acceptsSpeech(step: Step | undefined): boolean {
+  return stepKind(step) === 'slot' || valueOf(step, 'speech') === true || spokenIntents(step).length > 0;
+}
+
+/** Returns each choice of a slot question as a mapping, also if it is written as only its value. */
+export function choicesOf(step: Step | undefined): ConfigMapping[] {
+  return asList(valueOf(step, 'choices')).map((choice) => isMapping(choice) ? choice : { value: choice });
+}
+
 /** Returns the action of a spoken intent without its settings. */
 function actionOfIntent(intent: ConfigValue | undefined): Action | undefined {
   const kind = actionKind(intent);
@@ -99,7 +115,7 @@ export function branchesOf(step: Step | undefined): Branch[] {
       otherwise,
     ];
     case 'bot': return [...named('intents'), otherwise];
-    case 'say': case 'digits': case 'http-lookup': return otherwise.action === undefined ? [] : [otherwise];
+    case 'say': case 'digits': case 'slot': case 'http-lookup': return otherwise.action === undefined ? [] : [otherwise];
     default: return [];
   }
 }
@@ -140,8 +156,13 @@ export function smsSettings(step: Step | undefined): ConfigMapping {
 /** Returns the prompts that a step can play, once for each use. */
 export function promptsOf(step: Step | undefined): string[] {
   const spoken = asList(valueOf(step, speechKey(step) ?? 'say')).map(asText);
-  const confirmations = Object.values(asMapping(valueOf(step, 'intents'))).map((intent) => textOf(intent, CONFIRM_PROMPT));
-  return [...spoken, ...confirmations, ...[step, ...branchesOf(step).map((branch) => branch.action)].map(promptOfAction)].filter(Boolean);
+  const confirmations = [...Object.values(asMapping(valueOf(step, 'intents'))), ...choicesOf(step)].map((option) => textOf(option, CONFIRM_PROMPT));
+  return [...spoken, ...confirmations, textOf(step, KEYPAD_PROMPT), ...[step, ...branchesOf(step).map((branch) => branch.action)].map(promptOfAction)].filter(Boolean);
+}
+
+/** Returns the prompts that a Flow document can play, once for each use. */
+export function promptsOfFlow(flow: ConfigMapping | undefined): string[] {
+  return [...asList(flow?.['steps']), flow?.[AGENT_REQUEST]].flatMap(promptsOf);
 }
 
 /** Returns the index of the first step that has each label. */

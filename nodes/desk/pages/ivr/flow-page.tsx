@@ -16,11 +16,14 @@ import { compareSteps } from './flow-changes.ts';
 import { FlowDiagram, type Selection } from './flow-diagram.tsx';
 import { FlowDraft } from './flow-draft.ts';
 import { FlowEditorContext, useFlowEditorState, viewOf, type FlowEditor } from './flow-editor-state.ts';
+import { spokenIntents } from './flow-model.ts';
 import { t } from './messages.ts';
 import { TITLE_CHARS_MAX } from './new-flow-dialog.tsx';
+import { t as speech } from './speech-messages.ts';
 import { useStepCounts } from './step-counts.ts';
 import { useTestCall } from './test-call.ts';
 import { TestPanel } from './test-panel.tsx';
+import { UnmatchedPanel } from './unmatched-panel.tsx';
 
 const PERIODS = [['1', t.lastHour], ['24', t.lastDay], ['168', t.lastWeek], ['0', t.noCounts]] as const;
 
@@ -70,6 +73,8 @@ function Workspace({ editor, openStep }: { editor: FlowEditor, openStep: number 
   const [selection, select] = useState<Selection | undefined>(openStep ? { index: openStep - 1, isOpen: true } : undefined);
   const [showsYaml, setShowsYaml] = useState(false);
   const [isTesting, setTesting] = useState(false);
+  const [showsUnmatched, setShowsUnmatched] = useState(false);
+  const hasSpeechMenu = Boolean(liveFlow) && editor.steps.some((step) => spokenIntents(step).length);
   const [period, setPeriod] = useState('24');
   const counts = useStepCounts(liveFlow?.name, origins, Number(period));
   const call = useTestCall(editor);
@@ -107,11 +112,13 @@ function Workspace({ editor, openStep }: { editor: FlowEditor, openStep: number 
           <Button icon="undo" label={t.undo} disabled={!undo} onClick={undo} />
           <Button icon="undo" class="ivr-redo" label={t.redo} disabled={!redo} onClick={redo} />
           <Button aria-pressed={showsYaml} disabled={Boolean(invalidYaml)} onClick={() => setShowsYaml(!showsYaml)}>YAML</Button>
+          {hasSpeechMenu && <Button icon="talk" aria-pressed={showsUnmatched} disabled={Boolean(invalidYaml)} onClick={() => setShowsUnmatched(!showsUnmatched)}>{speech.unmatched}</Button>}
           <Button icon="phone" aria-pressed={isTesting} onClick={toggleTest}>{t.test}</Button>
         </div>
       </header>
       <DraftStatus />
       {counts.query.error && <p class="warning-box">{t.countsFailed} {errorMessage(counts.query.error)}</p>}
+      {hasSpeechMenu && showsUnmatched && !invalidYaml && <UnmatchedPanel origins={origins} />}
       <ErrorsContext.Provider value={errors}>
         <div class={isTesting ? 'ivr-workspace ivr-testing' : 'ivr-workspace'}>
           {isTesting && <TestPanel call={call} />}

@@ -1,9 +1,18 @@
 // Finds the mistakes in a flow that the schema cannot describe, so that they appear at their step in the user's language.
-import { asList, asMapping, type ConfigDocument } from '../config/values.ts';
+import { t as config } from '../config/messages.ts';
+import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
 import { promptVersions } from '../prompts/prompt-content.ts';
 import { layOut } from './flow-layout.ts';
-import { BUILT_IN_INTENTS, actionKind, branchesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, stepKind, textOf, valueOf, type Action, type Branch } from './flow-model.ts';
+import {
+  AGENT_REQUEST, BUILT_IN_INTENTS, actionKind, branchesOf, choicesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, stepKind, textOf, valueOf,
+  type Action, type Branch, type Step,
+} from './flow-model.ts';
 import { t } from './messages.ts';
+import { t as speech } from './speech-messages.ts';
+import { thresholdOf } from './thresholds.ts';
+
+/** Takes the place of a step's index for the prompts of an action that belongs to the whole flow. */
+export const FLOW_INDEX = -1;
 
 export const stepPath = (index: number): string => `steps[${index}]`;
 
@@ -15,7 +24,7 @@ export const promptPath = (index: number, name: string): string => `${stepPath(i
 /** Returns the errors by field path. `findPrompt` returns the prompts that are being edited. */
 export function findProblems(flow: ConfigDocument, findPrompt: (name: string) => ConfigDocument | undefined): Map<string, string> {
   const steps = asList(flow['steps']);
-  const { labels, reachable } = layOut(steps);
+  const { labels, reachable } = layOut(steps, flow[AGENT_REQUEST]);
   const problems = new Map<string, string>();
   function checkAction(action: Action | undefined, path: string): void {
     const kind = actionKind(action);
@@ -24,6 +33,14 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     else if (kind === 'voicemail' && !box['queue'] && !box['agent']) problems.set(`${path}.${keyOf(action, kind)}`, t.chooseMailbox);
     else if (kind && valueOf(action, kind) === '') problems.set(`${path}.${kind}`, t.chooseDestination);
   }
+  function checkPrompts(step: Step | undefined, index: number): void {
+    for (const name of promptsOf(step)) {
+      const prompt = findPrompt(name);
+      if (prompt && promptVersions(prompt).some(({ text }) => text?.trim() === '')) problems.set(promptPath(index, name), t.emptyPrompt);
+    }
+  }
+  checkAction(flow[AGENT_REQUEST], AGENT_REQUEST);
+  checkPrompts(flow[AGENT_REQUEST], FLOW_INDEX);
   steps.forEach((step, index) => {
     const [path, branches] = [stepPath(index), branchesOf(step)];
     if (!reachable.has(index)) problems.set(path, t.unreachable);
@@ -35,10 +52,11 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     for (const branch of branches.filter((other) => isSpokenIntent(step, other) && !BUILT_IN_INTENTS.includes(other.name))) {
       if (!phrasesOf(step, branch.name).length) problems.set(`${branchPath(index, branch)}.phrases`, t.needsPhrase);
     }
-    for (const name of promptsOf(step)) {
-      const prompt = findPrompt(name);
-      if (prompt && promptVersions(prompt).some(({ text }) => text?.trim() === '')) problems.set(promptPath(index, name), t.emptyPrompt);
-    }
+    if (thresholdOf(step, 'confirm-threshold') > thresholdOf(step, 'route-threshold')) problems.set(`${path}.confirm-threshold`, speech.thresholdOrder);
+    if (stepKind(step) === 'slot' && !textOf(step, 'keep')) problems.set(`${path}.keep`, config.required);
+    if (textOf(step, 'type') === 'choice' && choicesOf(step).length < 2) problems.set(`${path}.choices`, speech.needsChoices);
+    choicesOf(step).forEach(({ value }, position) => asText(value).trim() || problems.set(`${path}.choices[${position}].value`, config.required));
+    checkPrompts(step, index);
   });
   return problems;
 }

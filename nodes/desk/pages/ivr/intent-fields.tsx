@@ -1,14 +1,17 @@
 // Edits the phrases of a spoken intent, and how callers confirm it.
 import type { VNode } from 'preact';
 import { useContext, useState } from 'preact/hooks';
-import { ErrorText, ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
-import { isEqual, type ConfigValue } from '../config/values.ts';
+import { ErrorText, ErrorsContext } from '../config/editor-parts.tsx';
+import type { ConfigValue } from '../config/values.ts';
 import { OptionalPrompt } from './action-editor.tsx';
 import { replaceStep, withIntentSetting } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { ALWAYS_CONFIRM, BUILT_IN_INTENTS, CONFIRM_PROMPT, intentOf, phrasesOf, textOf, valueOf } from './flow-model.ts';
 import { branchPath, promptPath } from './flow-problems.ts';
+import { LinesField } from './lines-field.tsx';
+import { LIMITS_BEFORE_UPGRADE } from './menu-examples.ts';
 import { t } from './messages.ts';
+import { t as speech } from './speech-messages.ts';
 
 interface IntentProps {
   index: number;
@@ -22,24 +25,9 @@ function useIntentSetter({ index, name }: IntentProps): (key: string, value: Con
 
 export function IntentPhrases({ index, name }: IntentProps): VNode {
   const [editor, set] = [useFlowEditor(), useIntentSetter({ index, name })];
-  const phrases = phrasesOf(editor.steps[index], name);
-  const parse = (text: string): string[] => text.split('\n').map((line) => line.trim()).filter(Boolean);
-  // The typed text keeps the spaces and empty lines that the document does not store.
-  const [typed, setTyped] = useState('');
-  function onInput(text: string): void {
-    setTyped(text);
-    set('phrases', parse(text).length ? parse(text) : undefined);
-  }
-  return (
-    <div class="ivr-wide">
-      <InputFrame label={t.phrases} help={BUILT_IN_INTENTS.includes(name) ? t.builtInIntentHelp : undefined} path={`${branchPath(index, { group: 'intents', name })}.phrases`}>
-        {(attributes) => (
-          <textarea {...attributes} rows={Math.min(8, Math.max(2, phrases.length + 1))} placeholder={t.onePhrasePerLine}
-            value={isEqual(parse(typed), phrases) ? typed : phrases.join('\n')} onInput={(event) => onInput(event.currentTarget.value)} />
-        )}
-      </InputFrame>
-    </div>
-  );
+  const help = BUILT_IN_INTENTS.includes(name) ? t.builtInIntentHelp : editor.isUpgraded ? speech.phrasesHelp : speech.shortPhrasesHelp(LIMITS_BEFORE_UPGRADE.characters);
+  const path = `${branchPath(index, { group: 'intents', name })}.phrases`;
+  return <LinesField label={t.phrases} help={help} path={path} lines={phrasesOf(editor.steps[index], name)} onChange={(lines) => set('phrases', lines)} />;
 }
 
 export function IntentConfirmation({ index, name }: IntentProps): VNode {

@@ -6,6 +6,7 @@ export const stepNames = defineMessages({
   'hours': ['Check business hours', 'Öffnungszeiten prüfen', 'Проверка часов работы'],
   'condition': ['Check a condition', 'Bedingung prüfen', 'Проверка условия'],
   'digits': ['Collect digits', 'Ziffern abfragen', 'Ввод цифр'],
+  'slot': ['Ask for a value', 'Wert abfragen', 'Запрос значения'],
   'survey': ['Satisfaction survey', 'Zufriedenheitsumfrage', 'Оценка качества'],
   'wait': ['Wait', 'Warten', 'Пауза'],
   'set': ['Set call attributes', 'Anrufattribute setzen', 'Атрибуты вызова'],
@@ -167,7 +168,7 @@ export const t = defineMessages({
     'Назовите латиницей то, что нужно абоненту, например billing. Намерениям yes и no фразы не нужны.',
   ],
   phrases: ['Phrases', 'Formulierungen', 'Фразы'],
-  onePhrasePerLine: ['One word or phrase per line', 'Ein Wort oder eine Wortgruppe pro Zeile', 'По одному слову или фразе в строке'],
+  onePhrasePerLine: ['One word or sentence per line', 'Ein Wort oder Satz pro Zeile', 'По одному слову или фразе в строке'],
   builtInIntentHelp: ['The usual words are recognised without phrases.', 'Die üblichen Wörter werden auch ohne Formulierungen erkannt.', 'Обычные слова распознаются и без фраз.'],
   confirmation: ['Confirmation', 'Bestätigung', 'Подтверждение'],
   confirmationHelp: [

@@ -1,6 +1,7 @@
 // Asks for the name of a new flow, its template, and what that template needs.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { hasSpeechDialogue } from '../api/cluster-version.ts';
 import { loadDocument, useDocuments } from '../config/documents.ts';
 import { confirmTitle } from '../config/duplicates.ts';
 import { nameFromTitle } from '../config/identifiers.ts';
@@ -9,11 +10,13 @@ import type { ConfigDocument } from '../config/values.ts';
 import { defineMessages } from '../i18n.ts';
 import { languageName } from '../prompts/languages.ts';
 import { useDefaultLanguage } from '../prompts/prompt-audio.ts';
+import { useApp } from '../shell/app-context.ts';
 import { FormDialog } from '../ui/dialog.tsx';
 import { errorMessage } from '../ui/errors.tsx';
 import { Field, SelectField, TextField } from '../ui/field.tsx';
-import { FLOW_TEMPLATES, ORDER_PLACEHOLDER, buildTemplate, type FlowTemplate, type Question } from './flow-templates.ts';
+import { FLOW_TEMPLATES, ORDER_PLACEHOLDER, buildTemplate, hasSlots, type FlowTemplate, type Question } from './flow-templates.ts';
 import { t as flowTexts } from './messages.ts';
+import { t as speech } from './speech-messages.ts';
 import { TEMPLATE_LANGUAGES } from './template-prompts.ts';
 
 export const TITLE_CHARS_MAX = 100;
@@ -24,6 +27,8 @@ const templateNames = defineMessages({
   mainMenu: ['Main menu with hours and voicemail', 'Hauptmenü mit Öffnungszeiten und Voicemail', 'Главное меню с часами работы и голосовой почтой'],
   callback: ['Callback', 'Rückruf', 'Обратный звонок'],
   orderStatus: ['Order status', 'Bestellstatus', 'Статус заказа'],
+  takeOrder: ['Take an order', 'Bestellung aufnehmen', 'Приём заказа'],
+  bookAppointment: ['Book an appointment', 'Termin buchen', 'Запись на приём'],
   reminder: ['Appointment reminder', 'Terminerinnerung', 'Напоминание о записи'],
   survey: ['Satisfaction survey', 'Zufriedenheitsumfrage', 'Оценка качества'],
 });
@@ -44,6 +49,16 @@ const templateHelp = defineMessages({
     'Asks for the order number, looks it up in your shop system and reads out its status.',
     'Fragt nach der Bestellnummer, sucht sie in Ihrem Shopsystem und sagt den Status an.',
     'Спрашивает номер заказа, ищет его в вашей системе и сообщает статус.',
+  ],
+  takeOrder: [
+    'Callers say their address, a product, a quantity and a delivery day. The flow sends the order to your shop system. Replace the example products with your own.',
+    'Anrufer nennen Adresse, Produkt, Menge und Liefertag. Der Ablauf sendet die Bestellung an Ihr Shopsystem. Ersetzen Sie die Beispielprodukte durch Ihre eigenen.',
+    'Абонент называет адрес, товар, количество и день доставки. Сценарий отправляет заказ в вашу систему. Замените товары из примера своими.',
+  ],
+  bookAppointment: [
+    'Callers say their name, a day and a time. The flow books the appointment in your calendar system, or asks for another time.',
+    'Anrufer nennen Namen, Tag und Uhrzeit. Der Ablauf bucht den Termin in Ihrem Kalendersystem oder fragt nach einem anderen.',
+    'Абонент называет имя, день и время. Сценарий создаёт запись в вашем календаре или просит выбрать другое время.',
   ],
   reminder: [
     'For a campaign without agents. It reads out the contact list’s columns Appointment date and Appointment time, and asks for a confirmation.',
@@ -67,6 +82,16 @@ const t = defineMessages({
     'Schreiben Sie {order} an die Stelle der Bestellnummer. Die Antwort muss JSON mit einem Feld „status“ sein, das processing, shipped oder delivered lautet.',
     'Напишите {order} на месте номера заказа. Ответ должен быть в формате JSON с полем «status»: processing, shipped или delivered.',
   ],
+  orderUrl: [
+    'It receives a POST request with the JSON fields caller, address, product, quantity and day. The response needs a “status” that is ordered, taken or sold-out.',
+    'Sie erhält eine POST-Anfrage mit den JSON-Feldern caller, address, product, quantity und day. Die Antwort braucht einen „status“: ordered, taken oder sold-out.',
+    'На него приходит запрос POST с полями JSON caller, address, product, quantity и day. В ответе нужно поле «status»: ordered, taken или sold-out.',
+  ],
+  bookingUrl: [
+    'It receives a POST request with the JSON fields caller, name, day and time. The response needs a “status” that is booked or taken.',
+    'Sie erhält eine POST-Anfrage mit den JSON-Feldern caller, name, day und time. Die Antwort braucht einen „status“: booked oder taken.',
+    'На него приходит запрос POST с полями JSON caller, name, day и time. В ответе нужно поле «status»: booked или taken.',
+  ],
   needsPlaceholder: ['The address must contain {order}.', 'Die Adresse muss {order} enthalten.', 'Адрес должен содержать {order}.'],
   chooseQueue: ['Choose a queue from the list.', 'Wählen Sie eine Warteschlange aus der Liste.', 'Выберите очередь из списка.'],
 });
@@ -81,15 +106,19 @@ interface NewFlowDialogProps {
 export function NewFlowDialog({ isTaken, onCreate, onClose }: NewFlowDialogProps): VNode {
   const defaultLanguage = useDefaultLanguage();
   const schedules = useDocuments('Schedule').data?.documents;
+  const isMonthFirst = useDocuments('Centre').data?.documents[0]?.['country'] === 'US';
+  const { session } = useApp();
   const [template, setTemplate] = useState<FlowTemplate | 'empty'>('empty');
   const [values, setValues] = useState<Partial<Record<Question | 'title' | 'language', string>>>({});
   const [error, setError] = useState<string>();
-  const questions: readonly Question[] = template === 'empty' ? [] : FLOW_TEMPLATES[template].questions;
+  const needsUpgrade = template !== 'empty' && hasSlots(template) && !hasSpeechDialogue(session);
+  const questions: readonly Question[] = template === 'empty' || needsUpgrade ? [] : FLOW_TEMPLATES[template].questions;
   const language = TEMPLATE_LANGUAGES.find((known) => known === (values.language ?? defaultLanguage)) ?? 'en';
   const { title = '', url = '', schedule: hours = schedules?.[0]?.name ?? '' } = values;
   const set = (field: keyof typeof values) => (value: string): void => setValues({ ...values, [field]: value });
 
   async function create(): Promise<void> {
+    if (needsUpgrade) return setError(speech.needsUpgrade);
     const identity = { name: nameFromTitle(title, 'flow', isTaken), title: title.trim() };
     if (!await confirmTitle({ kind: 'Flow', ...identity })) return undefined;
     if (template === 'empty') return onCreate([{ kind: 'Flow', ...identity, steps: [] }]);
@@ -100,12 +129,13 @@ export function NewFlowDialog({ isTaken, onCreate, onClose }: NewFlowDialogProps
     if (chosen.some((name, index) => name && !queues[index]) || (questions.includes('queue') && !queue)) return setError(t.chooseQueue);
     const newName = nameFromTitle(`${title} hours`, 'hours', (name) => Boolean(schedules?.some((other) => other.name === name)));
     const schedule = schedules?.find(({ name }) => name === hours) ?? { kind: 'Schedule', name: newName, title: identity.title, hours: NEW_HOURS };
-    onCreate(buildTemplate(template, { ...identity, language, defaultLanguage, queue, secondQueue, schedule, url: url.trim() }));
+    onCreate(buildTemplate(template, { ...identity, language, defaultLanguage, queue, secondQueue, schedule, url: url.trim(), isMonthFirst }));
   }
 
   function field(question: Question): VNode {
     switch (question) {
       case 'url': return <TextField key={question} label={t.url} help={t.urlHelp} required pattern="https?://.+" placeholder="https://shop.example.com/orders/{order}" value={url} onChange={set('url')} />;
+      case 'orderUrl': case 'bookingUrl': return <TextField key={question} label={t.url} help={t[question]} required pattern="https?://.+" placeholder="https://" value={url} onChange={set('url')} />;
       case 'schedule': {
         const options = [...schedules?.map(({ name, title: label = name }) => [name, label] as const) ?? [], ['', t.newHours] as const];
         return <SelectField key={question} label={flowTexts.openingHours} value={hours} options={options} onChange={set('schedule')} />;
@@ -121,8 +151,9 @@ export function NewFlowDialog({ isTaken, onCreate, onClose }: NewFlowDialogProps
     <FormDialog title={flowTexts.addFlow} action={flowTexts.add} error={error} onClose={onClose} onSubmit={() => create().catch((failure: unknown) => setError(errorMessage(failure)))}>
       <TextField label={flowTexts.name} required pattern=".*\S.*" maxLength={TITLE_CHARS_MAX} autocomplete="off" value={title} onChange={set('title')} />
       <SelectField label={t.template} help={templateHelp[template]} value={template} options={Object.entries(templateNames)} onChange={(chosen) => { setTemplate(chosen as FlowTemplate); setError(undefined); }} />
+      {needsUpgrade && !error && <p class="info-box">{speech.needsUpgrade}</p>}
       {questions.map(field)}
-      {template !== 'empty' && <SelectField label={t.language} value={language} options={TEMPLATE_LANGUAGES.map((code) => [code, languageName(code)])} onChange={set('language')} />}
+      {questions.length > 0 && <SelectField label={t.language} value={language} options={TEMPLATE_LANGUAGES.map((code) => [code, languageName(code)])} onChange={set('language')} />}
     </FormDialog>
   );
 }

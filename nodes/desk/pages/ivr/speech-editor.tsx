@@ -10,7 +10,7 @@ import { Field, SelectField, TextField } from '../ui/field.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { promptPrefix } from './flow-documents.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { promptsOf, valueOf } from './flow-model.ts';
+import { promptsOfFlow, valueOf } from './flow-model.ts';
 import { promptPath, stepPath } from './flow-problems.ts';
 import { spokenFormats, t } from './messages.ts';
 import { promptVersion } from './step-descriptions.ts';
@@ -57,7 +57,7 @@ export function PromptChoice({ index, name, onChange, onRemove }: PromptChoicePr
   const builtInText = own ? undefined : promptVersion(editor, name)?.text;
   const flow = editor.flow.name;
   const flows = editor.list('Flow');
-  const uses = [editor.steps, ...flows.filter((other) => other.name !== flow).map((other) => asList(other['steps']))].flat().flatMap(promptsOf);
+  const uses = [editor.flow, ...flows.filter((other) => other.name !== flow)].flatMap(promptsOfFlow);
   // Queues play prompts too, so only a prompt that the editor named after this flow is known to be its own.
   const isShared = own && (uses.filter((used) => used === name).length > 1 || !name.startsWith(promptPrefix(flow)));
   function edit(prompt: ConfigDocument): void {

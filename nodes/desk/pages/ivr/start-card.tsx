@@ -9,6 +9,7 @@ import { FormDialog } from '../ui/dialog.tsx';
 import { Field } from '../ui/field.tsx';
 import { useUniqueId } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
+import { AgentRequestEditor } from './agent-request-editor.tsx';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { t } from './messages.ts';
 
@@ -28,6 +29,7 @@ export function StartCard(): VNode {
         {!numbers.length && <span class="muted">{t.noNumbers}</span>}
       </p>
       <Button icon="phone" onClick={() => setAttaching(true)}>{t.attachNumber}</Button>
+      <AgentRequestEditor />
       {isAttaching && <AttachNumberDialog onClose={() => setAttaching(false)} />}
     </div>
   );

@@ -5,14 +5,15 @@ import { BUILT_IN_PROMPTS } from '../prompts/built-in-prompts.ts';
 import { versionFor, type PromptVersion } from '../prompts/prompt-content.ts';
 import type { IconName } from '../ui/icon.tsx';
 import type { FlowView } from './flow-editor-state.ts';
-import { isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, valueOf, type Branch, type Step, type StepKind } from './flow-model.ts';
+import { isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, valueOf, type Action, type Branch, type Step, type StepKind } from './flow-model.ts';
 import { conditionNames, recordingActions, stepNames, t } from './messages.ts';
+import { t as speechTexts } from './speech-messages.ts';
 
 /** A conditional jump is drawn as a decision, which is `hours` if it checks only the opening hours. */
 export type CardKind = StepKind | 'hours' | 'condition';
 
 export const STEP_ICONS: Record<CardKind, IconName> = {
-  'say': 'speaker', 'menu': 'keypad', 'digits': 'keypad', 'survey': 'check', 'wait': 'pause', 'set': 'settings', 'http-lookup': 'globe', 'bot': 'talk',
+  'say': 'speaker', 'menu': 'keypad', 'digits': 'keypad', 'slot': 'talk', 'survey': 'check', 'wait': 'pause', 'set': 'settings', 'http-lookup': 'globe', 'bot': 'talk',
   'queue': 'people', 'agent': 'headset', 'number': 'phone', 'sip': 'phone', 'voicemail': 'voicemail', 'callback': 'outbound', 'flow': 'branch', 'jump': 'forward',
   'recording': 'record', 'sms': 'mail', 'do-not-call': 'lock', 'hang-up': 'hangUp', 'again': 'undo', 'hours': 'clock', 'condition': 'branch', 'unknown': 'warning',
 };
@@ -125,6 +126,11 @@ export function branchTitle(step: Step | undefined, { group, name }: Omit<Branch
 }
 
 /** Says where a branch leads. */
-export function describeBranch(view: FlowView, { action }: Branch): string {
+export function describeBranch(view: FlowView, { action }: Pick<Branch, 'action'>): string {
   return action === undefined ? t.nextStep : `${stepNames[stepKind(action)]} ${describeStep(view, action)}`.trim();
+}
+
+/** Says where callers go who ask for an agent. */
+export function describeAgentRequest(view: FlowView, action: Action | undefined): string {
+  return action === undefined ? speechTexts.automatic : describeBranch(view, { action });
 }

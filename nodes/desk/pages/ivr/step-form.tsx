@@ -8,17 +8,22 @@ import { Button } from '../ui/button.tsx';
 import { ActionEditor } from './action-editor.tsx';
 import { BranchEditor, NamedBranches } from './branch-editors.tsx';
 import { ConditionEditor } from './condition-editor.tsx';
-import { replaceStep, setLabel, withField } from './flow-edits.ts';
+import { replaceStep, setLabel, withField, withoutIdleSpeechSettings } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { actionKind, fieldsOf, isConditional, smsSettings, speechKey, stepKind, textOf, valueOf, type Action, type Step, type StepKind } from './flow-model.ts';
+import {
+  ALWAYS_CONFIRM, acceptsSpeech, actionKind, fieldsOf, isConditional, smsSettings, speechKey, spokenIntents, stepKind, textOf, valueOf, type Action, type Step, type StepKind,
+} from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
+import { MatchingFields } from './matching-fields.tsx';
 import { t } from './messages.ts';
+import { KeypadPrompt, SlotFields } from './slot-fields.tsx';
 import { SpeechEditor } from './speech-editor.tsx';
 
 /** The schema's section for each kind of step, with the keys that are always shown and those under "More settings". */
 const SCHEMA_FIELDS: Partial<Record<StepKind, { section: string, main?: string[], more?: string[] }>> = {
   'menu': { section: 'ask-step', more: ['wait', 'tries', 'extensions'] },
   'digits': { section: 'ask-step', main: ['keep', 'digits', 'secret', 'speech'], more: ['wait', 'tries'] },
+  'slot': { section: 'ask-step', main: ['keep'], more: ['wait', 'tries'] },
   'survey': { section: 'ask-step', main: ['csat', 'speech'], more: ['wait', 'tries'] },
   'wait': { section: 'flow-step', main: ['wait'] },
   'agent': { section: 'flow-step', main: ['ring'], more: ['press-a-key'] },
@@ -49,7 +54,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
   const definingKey = DEFINING_KEYS[kind];
   const schemaFields = (keys: string[] | undefined): VNode | undefined => keys && (
     <SchemaFields section={section} only={keys} path={path} errors={errors} value={fieldsOf(step)}
-      onChange={(changed) => setStep(definingKey && valueOf(changed, definingKey) === undefined ? withField(step, definingKey, '') : changed)} />
+      onChange={(changed) => setStep(definingKey && valueOf(changed, definingKey) === undefined ? withField(step, definingKey, '') : withoutIdleSpeechSettings(changed))} />
   );
   const isDecision = kind === 'jump' && isConditional(step);
   const condition = <ConditionEditor index={index} onChange={(when) => setStep(withField(step, 'when', when))} />;
@@ -67,9 +72,13 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
       )}
       {kind === 'sms' && <SchemaFields section="sms-step" path={`${path}.sms`} errors={errors} value={smsSettings(step)} onChange={(sms) => setStep(withField(step, 'sms', sms))} />}
       {kind === 'unknown' && <p class="muted">{t.unknownStepHelp}</p>}
+      {kind === 'slot' && <SlotFields index={index} onChange={setStep} />}
       {schemaFields(main)}
+      {editor.isUpgraded && valueOf(step, 'speech') === true && schemaFields([ALWAYS_CONFIRM])}
       {(kind === 'menu' || kind === 'bot' || valueOf(step, 'keys') !== undefined) && <NamedBranches index={index} group={kind === 'bot' ? 'intents' : 'keys'} />}
       {kind === 'menu' && <NamedBranches index={index} group="intents" />}
+      {spokenIntents(step).length > 0 && <MatchingFields index={index} onChange={setStep} />}
+      {editor.isUpgraded && acceptsSpeech(step) && textOf(step, 'type') !== 'text' && <KeypadPrompt index={index} onChange={setStep} />}
       {(speech === 'ask' || kind === 'http-lookup' || kind === 'bot') && otherwise}
       <details open={[...errors.keys()].some((errorPath) => ['when', 'label', ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
         <summary>{t.moreSettings}</summary>

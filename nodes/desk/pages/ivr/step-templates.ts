@@ -5,7 +5,7 @@ import type { Action, ActionKind, Step } from './flow-model.ts';
 
 /** The steps that can be added, with the most common ones first. */
 export const STEP_TEMPLATES = [
-  'say', 'menu', 'hours', 'queue', 'voicemail', 'agent', 'number', 'flow', 'hang-up', 'condition', 'jump', 'digits', 'survey', 'callback', 'sip', 'wait', 'set',
+  'say', 'menu', 'hours', 'queue', 'voicemail', 'agent', 'number', 'flow', 'hang-up', 'condition', 'jump', 'digits', 'slot', 'survey', 'callback', 'sip', 'wait', 'set',
   'recording', 'sms', 'do-not-call', 'http-lookup', 'bot',
 ] as const;
 export type StepTemplate = typeof STEP_TEMPLATES[number];
@@ -24,6 +24,7 @@ export function newStep(editor: FlowEditor, template: Exclude<StepTemplate, 'hou
     case 'say': return { say: editor.addPrompt().name };
     case 'menu': return { ask: editor.addPrompt().name, keys: { 1: newAction('queue') }, otherwise: newAction('queue') };
     case 'digits': return { ask: editor.addPrompt().name, keep: 'number-entered' };
+    case 'slot': return { ask: editor.addPrompt().name, keep: '', type: 'date' };
     case 'survey': return { ask: editor.addPrompt().name, csat: 5 };
     case 'wait': return { wait: '2s' };
     case 'set': return { set: {} };

@@ -24,6 +24,8 @@ interface Result {
 }
 
 export interface TestCall extends Omit<Result, 'tested'> {
+  /** Whether a reply is pending. Matching by meaning can take seconds the first time. */
+  isWaiting: boolean;
   start: (settings: CallSettings) => void;
   send: (input: TestInput) => void;
   stop: () => void;
@@ -32,6 +34,7 @@ export interface TestCall extends Omit<Result, 'tested'> {
 export function useTestCall({ draft, flow }: FlowEditor): TestCall {
   const tested = draft.edited;
   const [result, setResult] = useState<Result>();
+  const [pending, setPending] = useState(0);
   // Keys may be pressed faster than replies arrive, and only the reply to the latest request counts.
   const request = useRef<CallSettings & { inputs: TestInput[] } | undefined>(undefined);
   const current = result?.tested === tested ? result : undefined;
@@ -41,6 +44,7 @@ export function useTestCall({ draft, flow }: FlowEditor): TestCall {
     request.current = sent;
     const errors = draft.problems('publish');
     if (errors.size) return setResult({ tested, errors });
+    setPending((count) => count + 1);
     try {
       const reply = await rpc('Flows/TestFlow', { ...sent, flow: flow.name, files: [{ name: 'text', text: JSON.stringify([...draft.changes.values()]) }] });
       if (request.current !== sent) return;
@@ -50,11 +54,14 @@ export function useTestCall({ draft, flow }: FlowEditor): TestCall {
       if (request.current !== sent) return;
       request.current = previous;
       setResult({ tested, reply: sent.inputs.length ? current?.reply : undefined, failure: errorMessage(error) });
+    } finally {
+      setPending((count) => count - 1);
     }
   }
 
   return {
     ...current,
+    isWaiting: pending > 0,
     start: (settings) => run({ ...settings, inputs: [] }),
     send: (input) => request.current && run({ ...request.current, inputs: [...request.current.inputs, input] }),
     stop() {

@@ -1,9 +1,9 @@
 // The test mode: the settings of a simulated call, a keypad, a field for a spoken sentence, and what the caller hears.
-import type { VNode } from 'preact';
+import { Fragment, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Keypad } from '../agent/keypad.tsx';
-import type { FlowTestEvent, RecognitionResult, TestFlowReply } from '../api/types.ts';
-import { asList, asMapping, asText } from '../config/values.ts';
+import type { FlowTestEvent, TestFlowReply } from '../api/types.ts';
+import { asList, asMapping, asText, ownValue } from '../config/values.ts';
 import { loadAudio } from '../prompts/prompt-audio.ts';
 import type { PromptContent } from '../prompts/prompt-content.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -12,6 +12,7 @@ import { errorMessage } from '../ui/errors.tsx';
 import { Field, Options, TextField } from '../ui/field.tsx';
 import { useFlowEditor, type FlowEditor } from './flow-editor-state.ts';
 import { valueOf } from './flow-model.ts';
+import { MatchExplanation, describeRecognition, describeSlotValue } from './match-explanation.tsx';
 import { describePrompt, promptVersion } from './step-descriptions.ts';
 import type { TestCall, TestInput } from './test-call.ts';
 import { t } from './test-messages.ts';
@@ -56,13 +57,19 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
       {errors && <p class="error-box" role="alert">{t.fixErrors} {[...errors].filter(([path]) => !path.startsWith('steps[')).map(([, message]) => message).join(' ')}</p>}
       {failure && <p class="error-box" role="alert">{failure}</p>}
       <div ref={log} class="ivr-log" role="log" aria-label={t.log} tabIndex={0}>
-        {reply ? reply.events.map((event, index) => <p key={index} data-kind={event.kind}>{describeEvent(editor, event)}</p>) : <p class="muted">{t.introduction}</p>}
+        {reply?.events.map((event, index) => (
+          <Fragment key={index}>
+            <p data-kind={event.kind}>{describeEvent(editor, event)}</p>
+            {event.kind === 'speech' && <MatchExplanation event={event} later={reply.events.slice(index + 1)} />}
+          </Fragment>
+        ))}
+        {!reply && <p class="muted">{t.introduction}</p>}
         {reply && !reply.awaits && !['queued', 'ended'].includes(reply.events.at(-1)?.kind ?? '') && <p>{t.timeLimit}</p>}
       </div>
       {reply && playsAudio && <CallAudio events={reply.events} first={call.firstNewEvent} />}
       {reply?.awaits === 'dtmf' && (
         <>
-          {reply.accepts_speech && <SentenceForm send={call.send} />}
+          {reply.accepts_speech && <SentenceForm send={call.send} isWaiting={call.isWaiting} />}
           <Keypad onKey={(dtmf) => call.send({ dtmf })} />
           <Button icon="clock" onClick={() => call.send({})}>{t.pressNothing}</Button>
         </>
@@ -84,15 +91,8 @@ function spokenValue(part: string): string | undefined {
 function describePart(editor: FlowEditor, part: string, language: string): string {
   // A part that begins with `@` is the voicemail that the caller has just recorded.
   if (part.startsWith('@')) return t.ownVoicemail;
-  return part === 'beep' ? t.beep : spokenValue(part) ?? describePrompt(editor, part, language);
-}
-
-function describeRecognition(result: RecognitionResult | undefined): string {
-  switch (result?.outcome) {
-    case 'RECOGNITION_OUTCOME_MATCH': return t.matched(result.intent || result.digits);
-    case 'RECOGNITION_OUTCOME_UNCERTAIN': return t.uncertain([result.intent, result.alternative].filter(Boolean).join(', '));
-    default: return t.noMatch;
-  }
+  const value = spokenValue(part);
+  return part === 'beep' ? t.beep : value === undefined ? describePrompt(editor, part, language) : describeSlotValue(value);
 }
 
 function describeEvent(editor: FlowEditor, { kind, detail, prompts, language, recognition }: FlowTestEvent): string {
@@ -148,7 +148,7 @@ function CallAudio({ events, first }: { events: FlowTestEvent[], first: number |
 }
 
 /** Sends a typed sentence, which the server matches as if the speech-to-text engine had returned it. */
-function SentenceForm({ send }: { send: (input: TestInput) => void }): VNode {
+function SentenceForm({ send, isWaiting }: Pick<TestCall, 'send' | 'isWaiting'>): VNode {
   const [text, setText] = useState('');
   return (
     <form class="ivr-sentence" onSubmit={(event) => {
@@ -157,14 +157,16 @@ function SentenceForm({ send }: { send: (input: TestInput) => void }): VNode {
       setText('');
     }}>
       <TextField label={t.sentence} value={text} maxLength={SENTENCE_CHARS_MAX} autocomplete="off" onChange={setText} />
-      <Button type="submit" icon="talk">{t.say}</Button>
+      <Button type="submit" icon="talk" aria-busy={isWaiting}>{t.say}</Button>
     </form>
   );
 }
 
 /** Asks what an HTTP lookup or a voice bot returns, because the test contacts neither. */
 function ResultForm({ reply: { awaits, current_step: position }, send }: { reply: TestFlowReply, send: (input: TestInput) => void }): VNode {
-  const step = asList(useFlowEditor().find('Flow', position?.flow ?? '')?.['steps'])[(position?.step ?? 0) - 1];
+  const steps = asList(useFlowEditor().find('Flow', position?.flow ?? '')?.['steps']);
+  const step = steps[(position?.step ?? 0) - 1];
+  const checkedValues = (name: string): string => [...new Set(steps.flatMap((other) => asList(ownValue(asMapping(asMapping(valueOf(other, 'when'))['kept']), name))).map(asText))].join(', ');
   const names = awaits === 'bot' ? asList(valueOf(step, 'keep')).map(asText) : Object.keys(asMapping(valueOf(step, 'keep')));
   const intents = Object.keys(asMapping(valueOf(step, 'intents')));
   return (
@@ -176,7 +178,11 @@ function ResultForm({ reply: { awaits, current_step: position }, send }: { reply
     }}>
       <p class="info-box">{awaits === 'bot' ? t.enterBotResult : t.enterLookupResult}</p>
       {intents.length > 0 && <Field label={t.intent}>{(attributes) => <select {...attributes} name="intent"><Options options={intents.map((name) => [name, name])} /></select>}</Field>}
-      {names.map((name) => <Field key={name} label={name}>{(attributes) => <input {...attributes} name={`variable ${name}`} maxLength={256} autocomplete="off" />}</Field>)}
+      {names.map((name) => (
+        <Field key={name} label={name} help={checkedValues(name) && t.checkedValues(checkedValues(name))}>
+          {(attributes) => <input {...attributes} name={`variable ${name}`} maxLength={256} autocomplete="off" />}
+        </Field>
+      ))}
       <p class="buttons"><Button type="submit" variant="primary">{t.returnResult}</Button><Button onClick={() => send({})}>{t.fail}</Button></p>
     </form>
   );

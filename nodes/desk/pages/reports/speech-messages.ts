@@ -26,12 +26,13 @@ export const speech = defineMessages({
     'За этот период нет звонков с категориями. Администраторы задают категории в настройках.',
   ],
   callerSaid: ['Caller said', 'Anrufer sagte', 'Абонент сказал'],
+  declinedIntent: ['Declined offer', 'Abgelehnter Vorschlag', 'Отклонённое предложение'],
   ivrStep: ['IVR step', 'IVR-Schritt', 'Шаг IVR'],
   lastCall: ['Latest call', 'Letzter Anruf', 'Последний звонок'],
   unmatchedHelp: [
-    'This report lists what callers said to an IVR menu without matching an intent. Add frequent phrases to the menu’s intents.',
-    'Dieser Bericht zeigt, was Anrufer in einem IVR-Menü sagten, ohne dass ein Intent passte. Ergänzen Sie häufige Formulierungen in den Intents des Menüs.',
-    'В отчёте собраны фразы абонентов в меню IVR, не подошедшие ни к одному намерению. Добавьте частые фразы в намерения меню.',
+    'This report lists what callers said to an IVR menu without matching an intent, or before they declined its offer. To add a sentence to an intent, open the flow and press “Not understood”.',
+    'Dieser Bericht zeigt, was Anrufer in einem IVR-Menü sagten, wenn kein Intent passte oder sie den Vorschlag ablehnten. Unter „Nicht verstanden“ im Ablauf fügen Sie einen Satz einem Intent hinzu.',
+    'В отчёте собраны фразы абонентов в меню IVR, для которых намерение не нашлось или было отклонено. Чтобы добавить фразу в намерение, откройте сценарий и нажмите «Не распознано».',
   ],
   mostFrequentOnly: [
     (count: string) => `Only the ${count} most frequent are shown.`,

@@ -68,6 +68,7 @@ function UnmatchedResults({ filters: { period, zone } }: { filters: Filters }): 
   const columns: ReportColumn<UnmatchedSpeechRow>[] = [
     { title: speech.callerSaid, value: (row) => row.text },
     { title: t.count, format: 'count', value: (row) => row.count },
+    { title: speech.declinedIntent, value: (row) => row.declined_intent },
     { title: speech.ivrStep, value: stepOf, render: (row) => (mayEdit ? <a href={routeTo(['ivr', row.flow], { step: String(row.step) })}>{stepOf(row)}</a> : stepOf(row)) },
     { title: `${speech.lastCall} (${zone})`, value: (row) => dateTimeOf(row.last_at_ms, zone) },
   ];
@@ -75,7 +76,7 @@ function UnmatchedResults({ filters: { period, zone } }: { filters: Filters }): 
     <HistoryResult query={query}>
       {({ rows }) => (
         <ReportTable title={tabTitles['unmatched-speech']} fileName={`unmatched-speech-${periodFileName(period)}`} columns={columns} rows={rows}
-          rowKey={(row) => `${row.flow} ${row.step} ${row.text}`}>
+          rowKey={(row) => `${row.flow} ${row.step} ${row.declined_intent} ${row.text}`}>
           <p class="muted">{speech.unmatchedHelp} {rows.length >= UNMATCHED_ROWS_MAX && speech.mostFrequentOnly(formatNumber(UNMATCHED_ROWS_MAX))}</p>
         </ReportTable>
       )}

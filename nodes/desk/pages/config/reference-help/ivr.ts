@@ -48,10 +48,6 @@ export const IVR_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Anrufer können Nebenstellen bis zu dieser Länge wählen. Diese dürfen nicht mit einer Menütaste beginnen.',
     'Абонент может набрать внутренний номер не длиннее этого. Номер не должен начинаться с клавиши меню.',
   ],
-  'ask-step.keep': [
-    'Speichert die Ziffern, etwa eine Kundennummer. Nicht mit Menü, Nebenstellenwahl oder CSAT kombinierbar.',
-    'Сохраняет цифры, например номер договора. Несовместимо с меню, набором внутреннего номера и CSAT.',
-  ],
   'ask-step.digits': [
     'Die Eingabe endet mit der Höchstzahl an Ziffern, mit # oder nach einer Pause. Mit * beginnt sie neu.',
     'Ввод завершается по максимуму цифр, клавише # или паузе. Клавиша * начинает его заново.',

@@ -1,13 +1,16 @@
 //! Tests the IVR editor. The browser builds a flow, and SIP callers then go through it.
 
-use std::{fs, path::Path, sync::Arc};
+use std::{fs, net::SocketAddr, path::Path, sync::Arc};
 
-use anyhow::{bail, ensure};
+use anyhow::{anyhow, bail, ensure};
 use tests::{
-    condition_polling::wait_for_command,
-    phones::test_caller::TestCaller,
+    audio::test_tones,
+    condition_polling::{wait_for, wait_for_command},
+    fixtures::speech_fixture::synthesise,
+    phones::{sip_test_phone::TestCallState, test_caller::TestCaller},
     port_reservation::ReservedPortRange,
     processes::dev_cluster::{DevCluster, DevClusterOptions},
+    servers::stt_server::{SttReply, SttServer},
 };
 
 use super::run_browser_script;
@@ -24,6 +27,26 @@ const CONFIG: &str = "\
 --- { kind: Tenant, name: acme }
 --- { kind: Agent, name: ada, tenant: acme, password: ada-secret, role: admin }
 ";
+
+/// A speech menu that gives callers one attempt. Its question and its confirmation are tones.
+const SPEECH_MENU: &str = "\
+--- { kind: Prompt, name: question, file: question.wav }
+--- { kind: Prompt, name: confirmation, file: confirmation.wav }
+--- { kind: Number, name: '7000', route: { flow: front } }
+---
+kind: Flow
+name: front
+title: Front desk
+steps:
+  - ask: question
+    tries: 1
+    intents:
+      billing: { phrases: [billing, invoice], confirm-prompt: confirmation, queue: sales }
+      support: { phrases: [support, broken], queue: support }
+    otherwise: hang-up
+";
+const QUESTION_HZ: u32 = 700;
+const CONFIRMATION_HZ: u32 = 1_100;
 
 fn apply(cluster: &DevCluster, yaml: &str) -> anyhow::Result<()> {
     let file = cluster.dir().join("change.yaml");
@@ -100,6 +123,52 @@ fn run_drafts_script(cluster: &mut DevCluster, scenario: &str) -> anyhow::Result
 #[test]
 fn two_managers_share_a_draft_and_start_flows_from_templates() -> anyhow::Result<()> {
     run_drafts_script(&mut DevCluster::start(DevClusterOptions::one_node(CONFIG))?, "drafts")
+}
+
+/// Places a call that is not understood, and one in which the caller declines the offered intent.
+fn call_speech_menu(
+    caller: &TestCaller,
+    gateway: SocketAddr,
+    engine: &SttServer,
+) -> anyhow::Result<()> {
+    for (sentence, is_offered) in [("Where is my <b>parcel</b>?", false), ("Not my invoice", true)]
+    {
+        engine.reply(SttReply::text(sentence));
+        let (call, _) = caller.call(gateway, "7000")?;
+        caller.wait_for_tone("the question", QUESTION_HZ.into())?;
+        caller.rtp.say(&synthesise("I have a question")?);
+        if is_offered {
+            caller.wait_for_tone("the request for confirmation", CONFIRMATION_HZ.into())?;
+        }
+        wait_for("the flow hangs up", || {
+            if is_offered {
+                // The key counts only once the caller can have heard the request, and sending it
+                // fails once the call has ended.
+                let _ = caller.send_dtmf(&call, "2");
+            }
+            matches!(caller.phone.get_call(&call)?.state, TestCallState::Ended(_)).then_some(())
+        })?;
+    }
+    Ok(())
+}
+
+#[test]
+fn manager_improves_a_speech_menu_and_tests_slot_questions() -> anyhow::Result<()> {
+    let engine = SttServer::start()?;
+    let dev_flags = vec!["--stt-url".to_owned(), engine.url()];
+    let options = DevClusterOptions { dev_flags, ..DevClusterOptions::one_node(CONFIG) };
+    let mut cluster = DevCluster::start(options)?;
+    test_tones::write_wav(&cluster.dir().join("question.wav"), QUESTION_HZ, 30_000)?;
+    test_tones::write_wav(&cluster.dir().join("confirmation.wav"), CONFIRMATION_HZ, 30_000)?;
+    apply(&cluster, SPEECH_MENU)?;
+    let (caller, gateway) = (TestCaller::open(&cluster.ports)?, cluster.sip(1));
+    std::thread::scope(|scope| {
+        let calls = scope.spawn(|| call_speech_menu(&caller, gateway, &engine));
+        let script = run_browser_script(&mut cluster, "ivr-speech", "", |cluster, request| {
+            cluster.apply(request.trim_start_matches("apply "))
+        });
+        calls.join().map_err(|_| anyhow!("the callers' thread panicked"))?.and(script)
+    })
 }
 
 #[test]
