@@ -35,6 +35,11 @@ export const t = defineMessages({
     'Geben Sie die gesprochenen Wörter ein. Sie werden in jeder grammatischen Form gefunden. Setzen Sie eine Wortgruppe in doppelte Anführungszeichen.',
     'Введите слова из разговора. Они ищутся в любой грамматической форме. Точную фразу заключите в двойные кавычки.',
   ],
+  operators: [
+    'Put OR between words to find either: cancel OR refund. Put a minus sign before a word to leave out the calls that have it: cancel -appointment.',
+    'Schreiben Sie OR zwischen zwei Wörter, um eines von beiden zu finden: kündigen OR erstatten. Ein Minuszeichen schließt Anrufe mit diesem Wort aus: stornieren -Termin.',
+    'Поставьте OR между словами, чтобы найти любое из них: отмена OR возврат. Минус перед словом исключает звонки, в которых оно есть: отмена -запись.',
+  ],
   needsEngine: [
     'Recordings and voicemail are transcribed only if a speech-to-text engine is configured.',
     'Aufzeichnungen und Voicemails werden nur transkribiert, wenn eine Spracherkennung eingerichtet ist.',

@@ -41,8 +41,9 @@ export function TranscriptSearch({ filters, paging, backRoute }: { filters: Tran
   ];
   // Enter both changes the words and submits the form, which must not search twice.
   const searchAgain = (): void => { if (!query.isLoading) query.reload(); };
+  const syntax = <p class="muted">{t.introduction} {t.operators}</p>;
   function results(): VNode {
-    if (!isSearching) return <p class="muted">{t.introduction} {t.needsEngine}</p>;
+    if (!isSearching) return <>{syntax}<p class="muted">{t.needsEngine}</p></>;
     if (['FailedPrecondition', 'Unimplemented'].includes(query.error?.code ?? '')) return <p class="info-box" role="status">{t.needsHistory}</p>;
     return (
       <>
@@ -51,6 +52,7 @@ export function TranscriptSearch({ filters, paging, backRoute }: { filters: Tran
             ? <ol class="transcripts-results">{page.transcripts.map((found) => <Result key={`${found.recording_id} ${found.voicemail_id}`} transcript={found} names={names} />)}</ol>
             : <p class="muted" role="status">{common.noMatches}</p>)}
         </QueryResult>
+        {query.error?.code === 'InvalidArgument' && syntax}
         <Pager paging={paging} count={query.data?.transcripts.length} nextToken={query.data?.next_page_token} />
       </>
     );

@@ -33,4 +33,4 @@ pub use hallucinations::is_hallucination;
 pub use hint_list::hints;
 pub use recognition::{Heard, interpret, interpret_heard};
 pub use redaction::{KeptNumbers, REDACTED, Utterance, redact, redact_digits};
-pub use search::{QueryError, SearchQuery, contains_phrase, index_terms};
+pub use search::{Hyphen, QueryError, SearchQuery, Spelling, contains_phrase, index_terms};

@@ -3,6 +3,7 @@
 mod category_report;
 pub(crate) mod contact_speech;
 mod search;
+mod text_conditions;
 pub(crate) mod text_index;
 mod tokens;
 mod transcript_rows;

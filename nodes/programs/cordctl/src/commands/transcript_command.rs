@@ -67,8 +67,9 @@ pub(crate) enum TranscriptCommand {
 /// The query and the filters of `cordctl transcript search`.
 #[derive(Debug, Args)]
 pub(crate) struct TranscriptFilter {
-    /// The words that must all occur, in any grammatical form. Put a phrase in double quotes, and
-    /// protect those from the shell with single quotes.
+    /// The words that must all occur, in any grammatical form. Put a phrase in double quotes, OR
+    /// between alternatives, and a minus sign before a word to exclude it. Put a query with double
+    /// quotes or a minus sign in single quotes, and begin it with a word to search for.
     #[arg(value_name = "QUERY")]
     query: Vec<String>,
     /// Search only what this side said.
@@ -101,6 +102,7 @@ cordctl transcript get 5f0c1d2e3a4b6978
 cordctl transcript categories --from=-4w --queue support
 cordctl transcript unmatched --flow main-menu --date yesterday
 cordctl transcript search refund invoice --agent anna
+cordctl transcript search 'cancel OR refund -appointment'
 cordctl transcript get --voicemail 12
 ";
 

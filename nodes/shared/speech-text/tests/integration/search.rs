@@ -1,6 +1,6 @@
 //! Search terms, queries and highlights.
 
-use speech_text::{QueryError, SearchQuery, contains_phrase, index_terms};
+use speech_text::{QueryError, SearchQuery, Spelling, contains_phrase, index_terms};
 
 #[test]
 fn grammatical_forms_share_a_term() {
@@ -23,11 +23,41 @@ fn grammatical_forms_share_a_term() {
     assert_eq!(index_terms("L'été, factures!", "fr"), ["l", "été", "factures"]);
 }
 
+/// Describes a query without the spellings that need a hyphen.
+fn parsed(query: &str) -> String {
+    let query = SearchQuery::parse(query, "en").expect("the query is valid");
+    let describe = |spellings: &[Spelling]| {
+        let plain = spellings.iter().filter(|spelling| spelling.hyphen.is_none());
+        plain.map(|spelling| spelling.terms.join(" ")).collect::<Vec<_>>().join("|")
+    };
+    let required: Vec<_> = query.required().iter().map(|group| describe(group)).collect();
+    format!("{} -{}", required.join(", "), describe(query.excluded()))
+}
+
 #[test]
-fn query_has_words_and_quoted_phrases() {
-    let query = SearchQuery::parse("refunds “cancelled orders” doesn't refund *", "en");
-    let expected = [vec!["refund"], vec!["cancel", "order"], vec!["do", "not"]];
-    assert_eq!(query.expect("the query is valid").phrases(), expected);
+fn query_has_words_phrases_alternatives_and_exclusions() {
+    for (query, expected) in [
+        ("refunds “cancelled orders” doesn't *", "refund, cancel order, do not -"),
+        ("cancel OR refund OR \"my money\" order", "cancel|refund|my money, order -"),
+        ("cancel or refund", "cancel, or, refund -"),
+        ("cancel AND refund ODER bill", "cancel, refund|bill -"),
+        ("-bill cancel -\"my order\" –plan", "cancel -bill|my order|plan"),
+        ("cancel - refund - \"my order\"", "cancel, refund, my order -"),
+        ("\"yes OR -no (really)\"", "yes or no realli -"),
+        ("Wi-Fi -e-mail", "wi fi|wifi -e mail|email"),
+    ] {
+        assert_eq!(parsed(query), expected, "{query}");
+    }
+}
+
+#[test]
+fn spellings_of_a_long_query_are_limited() {
+    for query in [format!("{} ", "a".repeat(60)).repeat(8), format!("\"{}\"", "abcdefgh ".repeat(32))]
+    {
+        let query = SearchQuery::parse(&query, "en").expect("the query is valid");
+        let terms: usize = query.required().iter().flatten().map(|it| it.terms.len()).sum();
+        assert!(terms <= 232, "{terms}");
+    }
 }
 
 #[test]
@@ -38,6 +68,16 @@ fn invalid_queries_are_rejected() {
         ("\"cancel my", QueryError::UnclosedQuote),
         (&"a".repeat(501), QueryError::TooLong),
         (&many_words, QueryError::TooLong),
+        ("-cancel -\"my order\"", QueryError::OnlyExclusions),
+        ("OR cancel", QueryError::MisplacedOr),
+        ("cancel OR", QueryError::MisplacedOr),
+        ("cancel OR OR refund", QueryError::MisplacedOr),
+        ("cancel OR -refund", QueryError::MisplacedOr),
+        ("order -cancel OR refund", QueryError::MisplacedOr),
+        ("cancel|refund", QueryError::MisplacedOr),
+        ("(cancel OR refund) order", QueryError::Brackets),
+        ("canc*", QueryError::Wildcard),
+        ("cancel NOT refund", QueryError::UnsupportedOperator),
     ];
     for (query, error) in cases {
         assert_eq!(SearchQuery::parse(query, "en"), Err(error));
@@ -49,6 +89,10 @@ fn highlights_are_the_words_as_written() {
     let query = SearchQuery::parse("cancel \"does not work\"", "en").expect("the query is valid");
     let text = "Cancelling works, but it doesn't work. Cancelling, cancelled!";
     assert_eq!(query.highlights(text, "en"), ["Cancelling", "doesn't", "work", "cancelled"]);
+
+    let query = SearchQuery::parse("emails OR notable -send", "en").expect("the query is valid");
+    let text = "I am not able to send an E-Mail or an email.";
+    assert_eq!(query.highlights(text, "en"), ["E-Mail", "email"]);
 }
 
 #[test]

@@ -143,6 +143,55 @@ async fn calls(db: &Database, task: TranscriptQueryTask) -> Vec<u64> {
 }
 
 #[tokio::test]
+async fn alternatives_exclusions_and_hyphens_are_understood() {
+    let longest = format!("{} OR ", "абвгдежзик".repeat(6)).repeat(7) + "wifi";
+    for test in TestDatabase::both() {
+        let db = test.open();
+        for (id, language, turns) in [
+            (1, "en", &["Cancel my appointment.", "I will send an E-mail."][..]),
+            (2, "en", &["Cancel my order, my Wi-Fi is slow.", "I am not able to."]),
+            (3, "en", &["I want a refund for my wifi.", "What is your email address?"]),
+            (4, "de", &["Meine E-Mail-Adresse ist falsch.", "Wir stornieren den Termin."]),
+            (5, "ru", &["Вай-Фай не работает."]),
+            (6, "en", &["My e-mail address has changed."]),
+        ] {
+            let recording = recording(id, START_MS + id, &["anna"]);
+            add(&db, "main", recording, dialogue(language, turns, &[])).await;
+        }
+
+        for (query, expected) in [
+            ("cancel OR refund", &[3, 2, 1][..]),
+            ("cancel OR refund wifi", &[3, 2]),
+            ("\"my order\" OR Termine", &[4, 2]),
+            ("cancel -appointments", &[2]),
+            ("cancel OR refund -order -appointment", &[3]),
+            ("cancel -\"my order\"", &[1]),
+            ("cancel -\"order my appointment\"", &[2, 1]),
+            ("cancel -cancel", &[]),
+            ("email", &[6, 4, 3, 1]),
+            ("e-mails", &[6, 4, 3, 1]),
+            ("wifi", &[3, 2]),
+            ("Wi-Fi", &[3, 2]),
+            ("вайфай", &[5]),
+            ("\"email address\"", &[6, 3]),
+            ("cancel -email", &[2]),
+            ("cancel OR refund -wi-fi", &[1]),
+            // Two words without a hyphen are not one word.
+            ("notable", &[]),
+            ("cancel -notable", &[2, 1]),
+            (&longest, &[3]),
+        ] {
+            assert_eq!(calls(&db, search(query)).await, expected, "{query}, {:?}", db.dialect());
+        }
+        let by_customer = filtered("cancel -email", |it| it.speaker = "customer".into());
+        assert_eq!(calls(&db, by_customer).await, [2, 1]);
+        let found = results(&db, search("email cancel")).await;
+        let highlights: Vec<_> = found[0].segments.iter().map(|it| it.highlights.concat()).collect();
+        assert_eq!(highlights, ["Cancel", "E-mail"]);
+    }
+}
+
+#[tokio::test]
 async fn words_and_phrases_are_found_in_every_language() {
     for test in TestDatabase::both() {
         let db = test.open();
@@ -176,10 +225,10 @@ async fn words_and_phrases_are_found_in_every_language() {
             ("\"four five\"", &[]),
             ("\"four six\"", &[]),
             // The syntax of FTS5, tsquery, LIKE and SQL is plain text.
-            ("refund OR absent", &[]),
-            ("!refund* & (cancel):", &[1]),
+            ("!refund & cancel:", &[1]),
+            ("\"refund* | (absent)\"", &[]),
             ("can% ref_nd", &[]),
-            ("refund'); --\\", &[1]),
+            ("refund'; --\\", &[1]),
             ("", &[6, 5, 4, 3, 2, 1]),
         ] {
             assert_eq!(calls(&db, search(query)).await, expected, "{query}, {:?}", db.dialect());
@@ -189,7 +238,7 @@ async fn words_and_phrases_are_found_in_every_language() {
             let of_acme = TranscriptQueryTask { tenant: "acme".into(), ..search(query) };
             assert_eq!(calls(&db, of_acme).await, [9]);
         }
-        for query in ["\"cancel", "?!", &"word ".repeat(200)] {
+        for query in ["\"cancel", "?!", "-cancel", "(cancel OR refund)", &"word ".repeat(200)] {
             let error = db.query_transcripts(&search(query)).await.expect_err(query);
             assert!(matches!(error, Error::InvalidRequest(why) if why.starts_with("query: ")));
         }

@@ -17,6 +17,7 @@ use speech_text::SearchQuery;
 
 use super::{
     is_in_period, is_visible,
+    text_conditions::TextConditions,
     tokens::{self, TokenQuery, Tokenizer},
     transcript_rows,
 };
@@ -135,12 +136,14 @@ impl Search<'_> {
         let mut statement = Statement::new(self.db, &self.task.tenant);
         let days = (first_day..=last_day).map(|day| TokenQuery::Token(tokens::day(day)));
         let mut required = vec![TokenQuery::Any(days.collect())];
-        required.extend(self.text_tokens());
+        let (dialect, tenant) = (self.db.dialect(), &self.task.tenant);
+        let text = TextConditions::new(dialect, tenant, self.speakers(), &self.queries);
+        required.extend(text.tokens());
         required.extend(self.filter_tokens(self.visible_tokens(first_day, last_day).await?));
         let required = TokenQuery::All(required);
         // `OFFSET 0` keeps the other conditions out of this subquery. The planner then has only the
         // full-text index to choose, and checks the sorted candidates until the page is full.
-        let candidates = match self.db.dialect() {
+        let candidates = match dialect {
             Dialect::Sqlite => format!(
                 "SELECT i.transcript_id, i.started_at FROM transcript_tokens
                 CROSS JOIN transcript_index i WHERE transcript_tokens MATCH {}
@@ -170,13 +173,13 @@ impl Search<'_> {
             bounds = format!("{bounds} AND (c.started_at, c.transcript_id) < ({started}, {id})");
         }
         let is_visible = is_visible(&mut statement, self.task.visibility.as_ref());
-        let has_phrases = self.has_phrases(&mut statement);
+        let has_text = text.sql(&mut statement);
         // `tenant || ''` keeps the planner from preferring a tenant's index to the primary key.
         let sql = format!(
             "SELECT c.@columns FROM ({candidates}) c WHERE {bounds}
                 AND EXISTS (SELECT 1 FROM transcript_index x CROSS JOIN stored_transcripts t
                     WHERE x.transcript_id = c.transcript_id AND t.transcript_id = c.transcript_id
-                        AND t.tenant || '' = $1 AND {has_phrases} AND {is_visible} LIMIT 1 OFFSET 0)
+                        AND t.tenant || '' = $1 AND {has_text} AND {is_visible} LIMIT 1 OFFSET 0)
             ORDER BY c.started_at DESC, c.transcript_id DESC LIMIT {limit}"
         );
         statement.fetch_all(&sql).await
@@ -187,50 +190,6 @@ impl Search<'_> {
             "customer" => &["customer"],
             "agent" => &["agent"],
             _ => &["customer", "agent"],
-        }
-    }
-
-    /// Returns each distinct list of stemmed phrases, with the languages that produce it.
-    fn stemmings(&self) -> BTreeMap<&[Vec<String>], Vec<String>> {
-        let mut stemmings = BTreeMap::<_, Vec<String>>::new();
-        for (language, query) in &self.queries {
-            stemmings.entry(query.phrases()).or_default().push(language.clone());
-        }
-        stemmings
-    }
-
-    /// Returns the condition on tokens that every transcript with all phrases fulfils.
-    fn text_tokens(&self) -> Option<TokenQuery> {
-        let tokenizer = Tokenizer::new(&self.task.tenant);
-        let phrase = |terms: &Vec<String>| {
-            let speakers = self.speakers().iter();
-            TokenQuery::Any(speakers.map(|speaker| tokenizer.phrase(speaker, terms)).collect())
-        };
-        let all = |phrases: &[Vec<String>]| TokenQuery::All(phrases.iter().map(phrase).collect());
-        let stemmings: Vec<_> = self.stemmings().into_keys().map(all).collect();
-        (!stemmings.is_empty()).then_some(TokenQuery::Any(stemmings))
-    }
-
-    /// Returns the exact SQL condition that the index row `x` has all phrases.
-    fn has_phrases(&self, statement: &mut Statement<'_>) -> String {
-        let position = match self.db.dialect() {
-            Dialect::Sqlite => "instr",
-            Dialect::Postgres => "strpos",
-        };
-        let mut alternatives = Vec::new();
-        for (phrases, languages) in self.stemmings() {
-            let mut conditions = vec![format!("x.language IN {}", statement.bind_list(&languages))];
-            for terms in phrases {
-                let phrase = statement.bind(tokens::padded(terms));
-                let said = |speaker| format!("{position}(x.{speaker}_terms, {phrase}) > 0");
-                let sides: Vec<String> = self.speakers().iter().map(said).collect();
-                conditions.push(format!("({})", sides.join(" OR ")));
-            }
-            alternatives.push(conditions.join(" AND "));
-        }
-        match alternatives.is_empty() {
-            true => "TRUE".to_owned(),
-            false => format!("({})", alternatives.join(" OR ")),
         }
     }
 

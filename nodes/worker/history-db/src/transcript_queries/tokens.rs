@@ -28,6 +28,8 @@ pub(super) enum TokenQuery {
     Token(String),
     All(Vec<TokenQuery>),
     Any(Vec<TokenQuery>),
+    /// The first condition holds, and the second does not.
+    Except(Box<[TokenQuery; 2]>),
 }
 
 impl<'a> Tokenizer<'a> {
@@ -72,7 +74,7 @@ impl TokenQuery {
         match self {
             Self::All(operands) => operands.iter().flat_map(Self::conjuncts).collect(),
             Self::Any(operands) if operands.len() == 1 => operands[0].conjuncts(),
-            Self::Any(_) | Self::Token(_) => vec![self],
+            Self::Any(_) | Self::Except(_) | Self::Token(_) => vec![self],
         }
     }
 
@@ -80,10 +82,12 @@ impl TokenQuery {
     pub(super) fn text(&self, dialect: Dialect) -> String {
         let (operands, operator) = match (self, dialect) {
             (Self::Token(token), _) => return token.clone(),
-            (Self::All(operands), Dialect::Sqlite) => (operands, " AND "),
-            (Self::Any(operands), Dialect::Sqlite) => (operands, " OR "),
-            (Self::All(operands), Dialect::Postgres) => (operands, " & "),
-            (Self::Any(operands), Dialect::Postgres) => (operands, " | "),
+            (Self::All(operands), Dialect::Sqlite) => (operands.as_slice(), " AND "),
+            (Self::Any(operands), Dialect::Sqlite) => (operands.as_slice(), " OR "),
+            (Self::All(operands), Dialect::Postgres) => (operands.as_slice(), " & "),
+            (Self::Any(operands), Dialect::Postgres) => (operands.as_slice(), " | "),
+            (Self::Except(operands), Dialect::Sqlite) => (operands.as_slice(), " NOT "),
+            (Self::Except(operands), Dialect::Postgres) => (operands.as_slice(), " & !"),
         };
         debug_assert!(!operands.is_empty());
         let operands: Vec<String> = operands.iter().map(|operand| operand.text(dialect)).collect();
