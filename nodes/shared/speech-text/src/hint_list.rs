@@ -13,6 +13,9 @@ use crate::{
 /// Whisper uses only about 220 tokens of its prompt.
 const MAX_HINT_BYTES: usize = 600;
 const MAX_HINTS_PER_INTENT: usize = 50;
+/// The hints for a single digit, which Whisper otherwise often writes as a word such as "Bye". They
+/// are shuffled, so that the engine does not go on counting.
+const DIGIT_HINTS: [&str; 10] = ["7", "2", "9", "4", "0", "5", "8", "1", "6", "3"];
 
 /// How closely an utterance resembles the hints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,9 +27,11 @@ pub(crate) enum Echo {
 }
 
 /// Returns the grammar's phrases as a prompt for the engine. If they do not all fit, each intent
-/// keeps its first phrases. Digits get no hints, because an echo would look like an answer.
+/// keeps its first phrases. A string of digits gets no hints, because an echo would look like an
+/// answer.
 pub fn hints(grammar: &SpeechGrammar) -> String {
     match select(grammar).as_slice() {
+        [] if grammar.digits_max == 1 => DIGIT_HINTS.join(". ") + ".",
         [] => String::new(),
         hints => hints.join(", ") + ".",
     }
@@ -39,6 +44,10 @@ pub(crate) fn detect_echo(grammar: &SpeechGrammar, utterance: &[Word]) -> Echo {
         .map(|hint| words(hint, language).map(|word| word.text).collect())
         .collect();
     let said: Vec<String> = utterance.iter().map(|word| word.text.clone()).collect();
+    if hints.is_empty() && grammar.digits_max == 1 && said.len() > 1 {
+        let is_echo = DIGIT_HINTS.windows(said.len()).any(|digits| said == digits);
+        return if is_echo { Echo::Certain } else { Echo::Unlikely };
+    }
     // Russian "да нет" means no. An echo would have the comma that separates the hints.
     if said == ["да", "нет"] && utterance[1].boundary == Boundary::Word {
         return Echo::Unlikely;

@@ -6,7 +6,7 @@ use core_types::v1::{
 
 use crate::{
     commands::{agent_intent, find_command},
-    hallucinations::{has_subtitle_phrase, is_filler, is_hallucination, without_annotations},
+    hallucinations::{has_subtitle_sentence, is_filler, is_hallucination, without_annotations},
     hint_list::Echo,
     intent_matching,
     language::Language,
@@ -52,7 +52,7 @@ pub fn interpret_heard(grammar: &SpeechGrammar, heard: Heard<'_>) -> Recognition
     let speech = without_annotations(examined);
     let words: Vec<Word> = words(&speech, language).take(MAX_UTTERANCE_WORDS).collect();
 
-    if is_hallucination(examined) || has_subtitle_phrase(&words) {
+    if is_hallucination(examined) || has_subtitle_sentence(&speech, &words) {
         // An impatient caller repeats a word just as an engine in a decoding loop does.
         let once = first_repetition(&speech, &words)
             .map(|text| interpret_heard(grammar, Heard { text, is_doubtful: true }));

@@ -3,7 +3,7 @@
 use core_types::v1::SpeechGrammar;
 use speech_text::{hints, interpret, is_hallucination};
 
-use crate::{check, grammar, summary};
+use crate::{check, digits_grammar, grammar, summary};
 
 pub(crate) fn english() -> SpeechGrammar {
     let billing = ("billing", &["billing", "invoice", "question about my bill"][..]);
@@ -171,6 +171,43 @@ fn invented_text_never_routes() {
     for speech in ["Thank you.", "No, no, no.", "[redacted]", "1 1 1 1 1 1 1 1 1", "(030) 12"] {
         assert!(!is_hallucination(speech), "{speech}");
     }
+}
+
+#[test]
+fn only_text_that_is_wholly_invented_is_dropped() {
+    for invented in [
+        "Thank you so much for watching, and I'll see you in the next video. Bye!",
+        "Please don't forget to like and subscribe.",
+        "Transcribed by https://otter.ai",
+        "Transcription by CastingWords",
+        "Untertitel im Auftrag des ZDF für funk, 2017",
+        "Untertitel der Amara.org-Community",
+        "Das war's, danke fürs Zuschauen und bis zum nächsten Mal.",
+        "Редактор субтитров А.Семкин Корректор А.Егорова",
+        "Всем спасибо за просмотр, подписывайтесь на канал!",
+    ] {
+        assert!(is_hallucination(invented), "{invented}");
+    }
+    for speech in [
+        "That was transcribed by my colleague, and I will refund you.",
+        "Transcribed by my colleague, yes.",
+        "Thank you for watching my account so closely, but I want to leave.",
+        "I want to cancel. Thanks for watching!",
+        "Die Untertitel von Netflix gehen nicht.",
+        "Untertitel von Netflix gehen nicht.",
+        "Спасибо за просмотр моей заявки.",
+    ] {
+        assert!(!is_hallucination(speech), "{speech}");
+    }
+    check(&english(), "billing: Thanks for watching my account, it is about an invoice.");
+}
+
+#[test]
+fn one_digit_gets_all_digits_as_hints() {
+    let grammar = digits_grammar("en", 1, 1);
+    assert_eq!(hints(&grammar), "7. 2. 9. 4. 0. 5. 8. 1. 6. 3.");
+    check(&grammar, "7: 7.\nsilence: 7. 2. 9. 4. 0. 5. 8. 1. 6. 3. | 7. 2. | 5. 8. 1.");
+    assert_eq!(hints(&digits_grammar("en", 4, 6)), "");
 }
 
 #[test]

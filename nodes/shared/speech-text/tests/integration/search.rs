@@ -52,7 +52,8 @@ fn query_has_words_phrases_alternatives_and_exclusions() {
 
 #[test]
 fn spellings_of_a_long_query_are_limited() {
-    for query in [format!("{} ", "a".repeat(60)).repeat(8), format!("\"{}\"", "abcdefgh ".repeat(32))]
+    for query in
+        [format!("{} ", "a".repeat(60)).repeat(8), format!("\"{}\"", "abcdefgh ".repeat(32))]
     {
         let query = SearchQuery::parse(&query, "en").expect("the query is valid");
         let terms: usize = query.required().iter().flatten().map(|it| it.terms.len()).sum();

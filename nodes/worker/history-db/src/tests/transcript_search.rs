@@ -186,7 +186,8 @@ async fn alternatives_exclusions_and_hyphens_are_understood() {
         let by_customer = filtered("cancel -email", |it| it.speaker = "customer".into());
         assert_eq!(calls(&db, by_customer).await, [2, 1]);
         let found = results(&db, search("email cancel")).await;
-        let highlights: Vec<_> = found[0].segments.iter().map(|it| it.highlights.concat()).collect();
+        let highlights: Vec<_> =
+            found[0].segments.iter().map(|it| it.highlights.concat()).collect();
         assert_eq!(highlights, ["Cancel", "E-mail"]);
     }
 }

@@ -99,7 +99,8 @@ impl<'a> TextConditions<'a> {
             let conditions = if hyphen.is_some() { &mut split } else { &mut plain };
             conditions.extend(self.speakers.iter().map(said));
             for substring in hyphen.iter().flat_map(Hyphen::substrings) {
-                hyphens.push(format!("{position}(lower(s.text), {}) > 0", statement.bind(substring)));
+                hyphens
+                    .push(format!("{position}(lower(s.text), {}) > 0", statement.bind(substring)));
             }
         }
         // The stems do not show hyphens, so the few candidates that depend on one need their text.
