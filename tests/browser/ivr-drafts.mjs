@@ -123,7 +123,7 @@ async function publishTemplates(browser) {
     await dialog.getByLabel('Name').fill(template);
     await choose(dialog, 'Template', template);
     await dialog.getByLabel(/Queue that takes|callers of this queue/).selectOption('sales');
-    if (template === 'orderStatus') await dialog.getByLabel('Address of the lookup').fill('http://127.0.0.1:9/orders/{order}');
+    if (['orderStatus', 'takeOrder', 'bookAppointment'].includes(template)) await dialog.getByLabel('Address of the lookup').fill('http://127.0.0.1:9/orders/{order}');
     if (template === 'mainMenu') await assertAccessible(page, 'ivr-template');
     await button(dialog, 'Add').click();
     // A template that has not been saved survives a reload.
@@ -141,15 +141,46 @@ async function publishTemplates(browser) {
   return page;
 }
 
-/** For each template, calls with their inputs, and a pattern for their events. `P` is one of the template's prompts. @type {Record<string, [object[], RegExp, string?][]>} */
+/** @typedef {{ say?: string[], dtmf?: string, variables?: { name: string, value: string }[] }} Input `say` has a sentence for each language. */
+
+const says = (/** @type {string[]} */ ...say) => ({ say });
+const keys = (/** @type {string[]} */ ...entries) => entries.map((dtmf) => ({ dtmf }));
+const responds = (/** @type {Record<string, string>} */ fields) => ({ variables: Object.entries(fields).map(([name, value]) => ({ name, value })) });
+const [YES, AGENT] = [says('Yes', 'Ja', 'Да'), says('An agent, please', 'Einen Mitarbeiter bitte', 'Оператора, пожалуйста')];
+const [TOMORROW, FRIDAY] = [says('Tomorrow, please', 'Morgen bitte', 'Завтра'), says('On Friday', 'Am Freitag', 'В пятницу')];
+const NAME = [says('My name is Maria Garcia', 'Ich heiße Maria Schmidt', 'Меня зовут Мария Иванова'), YES];
+const TIME = [says('At half past two in the afternoon', 'Um vierzehn Uhr dreißig', 'В четырнадцать тридцать'), YES];
+const ADDRESS = [says('12 Mill Road', 'Mühlenweg 12', 'Улица Мира, дом 12'), YES];
+const PRODUCT = [says('I would like some juice', 'Ich möchte Saft', 'Мне яблочный сок'), YES, says('Three', 'Drei', 'Три'), YES];
+const ORDER = [...ADDRESS, ...PRODUCT, TOMORROW, YES, YES];
+const ORDERED = responds({ status: 'ordered', order: '4711', total: '25.50 EUR' });
+
+/** For each template, calls with their inputs, and a pattern for their events. `P` is one of the template's prompts. @type {Record<string, [Input[], RegExp, string?][]>} */
 const CALLS = {
   mainMenu: [
     [[{ dtmf: '2' }], /^P P dtmf queued:support$/], [[{}, {}, {}], /timeout queued:sales$/], [[{ dtmf: '3' }], /dtmf .*voicemail/], [[], /^P P .*voicemail/, '2027-01-03T12:00'],
   ],
   callback: [[[{ dtmf: '1' }], /^P P dtmf P ended:will be called back$/], [[{}], /^P P timeout queued:sales$/]],
   orderStatus: [
-    ...['processing', 'shipped', 'delivered'].map((value) => /** @type {[object[], RegExp]} */ ([[{ dtmf: '4711#' }, { variables: [{ name: 'status', value }] }], /^P dtmf lookup P ended/])),
+    ...['processing', 'shipped', 'delivered'].map((value) => /** @type {[Input[], RegExp]} */ ([[{ dtmf: '4711#' }, { variables: [{ name: 'status', value }] }], /^P dtmf lookup P ended/])),
     [[{ dtmf: '4711#' }, {}], /^P dtmf lookup P queued:sales$/],
+  ],
+  takeOrder: [
+    [[...ORDER, ORDERED], /=text:\D*12.* =name:(apple juice|Apfelsaft|яблочный сок) P =number:3 P =date:2027-01-05 P speech lookup P P =digits:4711 P =money:25.50 EUR P ended/],
+    [[...ORDER, responds({ status: 'taken' }), FRIDAY, YES, YES, responds({ status: 'ordered' })], /lookup P P speech .*=date:2027-01-08 P speech lookup P P ended/],
+    [[...ORDER, responds({ status: 'sold-out' }), AGENT], /lookup P P speech queued:sales$/],
+    [[...ORDER, {}], /lookup P queued:sales$/],
+    [[{}, {}, {}, ...keys('1', '1'), {}, ...keys('12#'), {}, ...keys('0501#', '1', '1'), ORDERED], /=name:(still|питьевая).* =number:12 P =date:2027-01-05 P dtmf lookup .*ended/],
+    [[...ADDRESS, ...PRODUCT, TOMORROW, YES, says('No', 'Nein', 'Нет'), {}, {}, {}], /=date:2027-01-05 P speech P timeout .*queued:sales$/],
+  ],
+  bookAppointment: [
+    [[...NAME, TOMORROW, YES, ...TIME, responds({ status: 'booked' })], /=text:(Maria|Мария).* lookup P =date:2027-01-05 =time:14:30 P ended/],
+    [[...NAME, TOMORROW, YES, ...TIME, responds({ status: 'taken' }), FRIDAY, YES, ...TIME, responds({ status: 'booked' })], /lookup P P .* lookup P =date:2027-01-08 =time:14:30 P ended/],
+    [[...NAME, TOMORROW, YES, ...TIME, {}], /lookup P queued:sales$/],
+    [[...NAME, TOMORROW, YES, ...TIME, responds({ status: 'unknown' })], /lookup P queued:sales$/],
+    [[{}, {}, {}, ...keys('0501#', '1'), {}, ...keys('0930#', '1'), responds({ status: 'booked' })], /lookup P =date:2027-01-05 =time:09:30 P ended/],
+    [[AGENT], /^P P speech queued:sales$/],
+    [[...NAME, TOMORROW, AGENT], /speech queued:sales$/],
   ],
   reminder: [[[{ dtmf: '1' }], /^P P dtmf P ended/], [[{ dtmf: '2' }], /queued:sales$/], [[{ dtmf: '9' }], /dtmf P ended/], [[{}, {}], /timeout P ended/]],
   survey: [[[{ dtmf: '5' }], /^P dtmf P ended/], [[{}, {}], /timeout P ended/]],
@@ -166,7 +197,8 @@ async function playTemplates(page) {
       const documents = buildTemplate(template, { name: 'played', title: 'Played', language, defaultLanguage: 'en', queue, secondQueue, schedule, url: 'http://127.0.0.1:9/{order}' });
       const prompts = documents.filter(({ kind }) => kind === 'Prompt');
       const unheard = new Set(prompts.map(({ name }) => name));
-      for (const [inputs, expected, at = '2027-01-04T12:00'] of CALLS[template] ?? []) {
+      for (const [answers, expected, at = '2027-01-04T12:00'] of CALLS[template] ?? []) {
+        const inputs = answers.map((answer) => ({ ...answer, say: answer.say?.[LANGUAGES.indexOf(language)] }));
         const body = JSON.stringify({ flow: 'played', files: [{ name: 'text', text: JSON.stringify(documents) }], caller: '+493012345678', at, inputs });
         /** @type {import('../../nodes/desk/pages/api/types.ts').TestFlowReply} */
         const reply = await page.evaluate(async (text) => (await fetch('/api/Flows/TestFlow', { method: 'POST', headers: { 'content-type': 'application/json' }, body: text })).json(), body);
@@ -195,6 +227,24 @@ async function publishWithoutDrafts(browser) {
   await publish(page);
   assert.deepEqual(await liveTexts(page, 'front'), ['We have an outage.', 'Press 1.']);
   assert.equal((await get(page, 'config/flows/front')).steps[1].keys[2], 'again');
+
+  const needsUpgrade = /available when an administrator has finished the upgrade/;
+  const menu = await openStep(page, '2. Menu');
+  await button(menu, 'Add spoken intent').click();
+  await page.getByRole('dialog').getByLabel('Intent').fill('billing');
+  await button(page.getByRole('dialog'), 'Add').click();
+  await menu.getByText('Out-of-scope examples and thresholds').click();
+  await waitVisible(menu.getByText(needsUpgrade));
+  await page.getByText('If a caller says “agent”').click();
+  await waitVisible(group(page, 'Incoming call').getByText(needsUpgrade));
+  await addStep(page, 'at the start', 'Ask for a value');
+  await waitVisible(page.getByRole('alert').getByText(needsUpgrade));
+  await choose(group(menu, 'Intent billing'), 'Queue', 'sales');
+  await publish(page);
+  await page.getByRole('link', { name: 'IVR flows' }).click();
+  await button(page, 'Add flow').click();
+  await choose(page.getByRole('dialog'), 'Template', 'bookAppointment');
+  await waitVisible(page.getByRole('dialog').getByText(needsUpgrade));
 }
 
 await runScenario(async () => {

@@ -69,6 +69,15 @@ export const PICTURES = {
     }),
     'ivr-editor': picture('admin', '#ivr/front', (page) => page.locator('.ivr-canvas').getByText(/^4\. /).first().evaluate((step) => step.scrollIntoView({ block: 'center' }))),
     'speech-menu': picture('admin', '#ivr/speak'),
+    'ivr-slot-test': picture('admin', '#ivr/book-appointment', async (page) => {
+      await press(page, 'Test');
+      await press(page, 'Start call');
+      for (const sentence of ['Maria Garcia', 'Yes', 'Next Tuesday']) {
+        await field(page, 'Say a sentence').fill(sentence);
+        await press(page, 'Say');
+        await waitVisible(page.getByText(`You say “${sentence}”`));
+      }
+    }),
     'ivr-template': picture('admin', '#ivr', async (page) => {
       await press(page, 'Add flow');
       await field(page, 'Name').fill('Main line');
