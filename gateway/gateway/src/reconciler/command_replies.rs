@@ -196,6 +196,7 @@ fn sip_status(code: RejectionCode) -> u16 {
         | RejectionCode::LimitReached
         | RejectionCode::Stale
         | RejectionCode::Duplicate
+        | RejectionCode::Unavailable
         | RejectionCode::Invalid => 503,
     }
 }

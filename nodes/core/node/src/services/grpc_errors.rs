@@ -61,6 +61,7 @@ pub(super) fn rejection_status(rejection: &Rejection) -> Status {
         RejectionCode::LimitReached => Status::resource_exhausted(detail),
         RejectionCode::Invalid => Status::invalid_argument(detail),
         RejectionCode::Stale => Status::aborted(detail),
+        RejectionCode::Unavailable => Status::unavailable(detail),
         RejectionCode::Duplicate => Status::already_exists(detail),
         RejectionCode::WrongState | RejectionCode::Unspecified => {
             Status::failed_precondition(detail)
