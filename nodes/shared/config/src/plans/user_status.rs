@@ -72,10 +72,15 @@ pub(super) fn keep_deactivated(
         let was_deactivated = stored.get(&parsed.key).is_some_and(|it| is_deactivated(it));
         if was_deactivated && !is_deactivated(&parsed.document) {
             parsed.document = Arc::new(with_user_status(&parsed.document, true));
-            let message = format!(
-                "the user stays deactivated; reactivate them in Users, or run `cordctl agent reactivate {}`",
-                parsed.key.name
-            );
+            let is_provisioned = stored.get(&parsed.key).is_some_and(|it| crate::scim_record(it).is_some());
+            let message = if is_provisioned {
+                "the user stays deactivated; reactivate them at the identity provider".to_owned()
+            } else {
+                format!(
+                    "the user stays deactivated; reactivate them in Users, or run `cordctl agent reactivate {}`",
+                    parsed.key.name
+                )
+            };
             warnings.push(field_error(parsed, "deactivated", message, ""));
         }
     }
