@@ -82,7 +82,7 @@ impl RefusalReason {
             | RejectionCode::UnknownGateway
             | RejectionCode::WrongState
             | RejectionCode::Duplicate
-        | RejectionCode::Unavailable
+            | RejectionCode::Unavailable
             | RejectionCode::Stale => Self::CLUSTER_UNAVAILABLE,
         }
     }

@@ -197,7 +197,10 @@ fn gateway_for_new_call(cx: &Context) -> Result<GatewayKey, CommandRejection> {
     }
     match cx.gateways.least_loaded(&cx.calls) {
         Some(gateway) => Ok(gateway),
-        None => Err(CommandRejection::new(RejectionCode::Unavailable, "no gateway is available to carry the call; try again later")),
+        None => Err(CommandRejection::new(
+            RejectionCode::Unavailable,
+            "no gateway is available to carry the call; try again later",
+        )),
     }
 }
 

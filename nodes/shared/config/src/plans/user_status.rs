@@ -72,7 +72,8 @@ pub(super) fn keep_deactivated(
         let was_deactivated = stored.get(&parsed.key).is_some_and(|it| is_deactivated(it));
         if was_deactivated && !is_deactivated(&parsed.document) {
             parsed.document = Arc::new(with_user_status(&parsed.document, true));
-            let is_provisioned = stored.get(&parsed.key).is_some_and(|it| crate::scim_record(it).is_some());
+            let is_provisioned =
+                stored.get(&parsed.key).is_some_and(|it| crate::scim_record(it).is_some());
             let message = if is_provisioned {
                 "the user stays deactivated; reactivate them at the identity provider".to_owned()
             } else {

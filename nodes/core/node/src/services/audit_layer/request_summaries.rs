@@ -269,6 +269,7 @@ mod tests {
             "Watch",
             "Fetch",
             "Keep",
+            "ReadScim",
             "TestFlow",
             "PreviewSpeech",
             "ServerReflectionInfo",
