@@ -184,14 +184,29 @@ async function callSurvivesPageLoadWhileItIsAnswered(page) {
   }
 }
 
+/** @param {Page} desk */
+async function endSession(desk) {
+  await desk.evaluate(() => fetch('/api/Desk/EndSession', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }));
+}
+
 /** @param {Page} page a tab with a call @param {Page} desk @param {string} token */
 async function logoutEndsTheTokenButNotTheCall(page, desk, token) {
-  await desk.evaluate(() => fetch('/api/Desk/EndSession', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }));
+  await endSession(desk);
   await frameOf(page).getByText('Your call is still connected.').waitFor();
   assert.equal((await callApi('Desk/GetSession', token)).status, 401);
   await requestStep('the customer hears anna');
   await logIn(await openWindow(frameOf(page).getByRole('button', { name: 'Log in' })), 'anna');
   await waitForState(page, 'calls.length === 1');
+}
+
+/** @param {Page} page a tab with a call @param {Page} desk */
+async function hangsUpWithoutASession(page, desk) {
+  await endSession(desk);
+  await frameOf(page).getByText('Your call is still connected.').waitFor();
+  await page.evaluate('phone.hangUp()');
+  await frameOf(page).getByText('Your call is still connected.').waitFor({ state: 'hidden' });
+  await logIn(await openWindow(frameOf(page).getByRole('button', { name: 'Log in' })), 'anna');
+  await waitForState(page, 'agent && !phone.state.calls.length');
 }
 
 /** @param {Page} page the last tab of the CRM @param {Page} desk */
@@ -256,7 +271,7 @@ await runScenario(async () => {
   if (!isFull) return;
 
   await logoutEndsTheTokenButNotTheCall(page, desk, token);
-  await hangsUp(page);
+  await hangsUpWithoutASession(page, desk);
   await callSurvivesPageLoadWhileItIsAnswered(page);
   await deskTakesOverAndRingsAlone(page, desk);
 });

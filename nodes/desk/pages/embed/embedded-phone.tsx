@@ -51,7 +51,7 @@ function LoggedInPhone({ login, api, ...props }: LoginProps & { login: EmbedLogi
   const { app, isLocked, unlock } = useLoginLifetime(props, false);
   const { phone } = app;
   useChanges(phone);
-  useLayoutEffect(() => api.setApp(isLocked ? null : app), [api, app, isLocked]);
+  useLayoutEffect(() => isLocked ? api.setApp(null, app.phone) : api.setApp(app), [api, app, isLocked]);
 
   // After the session has ended, the agent may finish the current call, or log in again.
   const hasNothingToKeep = isLocked && !phone?.isInCall;

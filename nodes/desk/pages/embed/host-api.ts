@@ -23,6 +23,8 @@ interface ReportedCall {
 export class HostApi {
   /** It is undefined while the stored login is being checked, and null if nobody is logged in. */
   #app: App | null | undefined;
+  /** The phone of a session that has ended, which may still have a call. */
+  #lockedPhone: App['phone'] | undefined;
   #stopWatching = new AbortController();
   #sentState = '';
   #inviteWait: AbortSignal | undefined;
@@ -37,8 +39,9 @@ export class HostApi {
     host.start();
   }
 
-  setApp(app: App | null): void {
+  setApp(app: App | null, lockedPhone?: App['phone']): void {
     this.#app = app;
+    this.#lockedPhone = lockedPhone;
     this.#stopWatching.abort();
     const { signal } = this.#stopWatching = new AbortController();
     for (const source of [app?.live, app?.phone]) source?.addEventListener('change', () => this.#publish(), { signal });
@@ -48,6 +51,7 @@ export class HostApi {
   async #execute(name: keyof Commands, values: unknown[]): Promise<unknown> {
     await Promise.race([this.#started.promise, new Promise((resolve) => setTimeout(resolve, STARTUP_TIMEOUT_MS))]);
     if (!this.#sentState) throw new ApiError('Unavailable', '');
+    if (name === 'hangUp' && this.#lockedPhone?.call) return this.#lockedPhone.hangUp();
     if (!this.#app) throw new ApiError('Unauthenticated', 'no agent is logged in; log in with the button in the phone');
     const commands = commandsOf(this.#app);
     if (!Object.hasOwn(commands, name)) throw new ApiError('Unimplemented', 'the phone has no such method');
