@@ -37,14 +37,14 @@ async function dryRun(kind: string, names: string[], change: BulkChange): Promis
   const { batches, version } = await loadChanged(kind, new Set(names), change);
   const replies: ApplyReply[] = [];
   for (const batch of batches) replies.push(await applyDocuments(batch, { dryRun: true }));
-  return { version, changes: replies.flatMap((reply) => reply.changes), errors: replies.flatMap((reply) => reply.errors), warnings: replies.flatMap((reply) => reply.warnings) };
+  return { version, etag: '', changes: replies.flatMap((reply) => reply.changes), errors: replies.flatMap((reply) => reply.errors), warnings: replies.flatMap((reply) => reply.warnings) };
 }
 
 /** Saves the change, and removes the names of the saved documents from `remaining`. It resolves to the last reply, if any was final. */
 async function save(kind: string, remaining: Set<string>, change: BulkChange, note: string): Promise<ApplyReply | undefined> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { batches, version } = await loadChanged(kind, remaining, change);
-    let [reply, base]: [ApplyReply, number] = [{ version, changes: [], errors: [], warnings: [] }, version];
+    let [reply, base]: [ApplyReply, number] = [{ version, etag: '', changes: [], errors: [], warnings: [] }, version];
     for (const batch of batches) {
       base = reply.version;
       reply = await applyDocuments(batch, { base, note, isQuiet: batch !== batches.at(-1) });

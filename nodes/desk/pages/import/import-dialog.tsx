@@ -107,7 +107,7 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
             {preview.errors.length > 0 && <p class="error-box" role="alert">{t.fixErrors}</p>}
             <Problems title={t.errors} problems={preview.errors} showsSheets={preview.sheets.length > 1} />
             <Problems title={t.warnings} problems={preview.warnings} showsSheets={preview.sheets.length > 1} />
-            {!preview.errors.length && <Changes reply={preview.reply ?? { version: preview.version, changes: [], errors: [], warnings: [] }} />}
+            {!preview.errors.length && <Changes reply={preview.reply ?? { version: preview.version, etag: '', changes: [], errors: [], warnings: [] }} />}
           </>
         )}
         <footer>
