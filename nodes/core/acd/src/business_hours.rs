@@ -252,6 +252,12 @@ fn day_start(zone: Option<&Zone>, day: i64) -> i64 {
     }
 }
 
+/// Returns the local date at `at` as (year, month, day).
+pub(crate) fn local_date(zone: Option<&Zone>, at: Timestamp) -> (i64, u32, u32) {
+    let instant = (at / 1000) as i64;
+    civil_date((instant + offset(zone, instant)).div_euclid(DAY_SECONDS))
+}
+
 /// Converts days since 1970-01-01 to (year, month, day) in the proleptic Gregorian calendar.
 pub(crate) fn civil_date(day: i64) -> (i64, u32, u32) {
     // Years start in March here, so that the leap day is the last day of the year.

@@ -187,7 +187,10 @@ fn actions(document: &mut Document) -> Vec<&mut Option<core_types::v1::Action>> 
                 .collect()
         }
         Document::Number(number) => number.first.iter_mut().map(|case| &mut case.action).collect(),
-        Document::Flow(flow) => flow.steps.iter_mut().flat_map(step_actions).collect(),
+        Document::Flow(flow) => {
+            let steps = flow.steps.iter_mut().flat_map(step_actions);
+            steps.chain([&mut flow.agent_request]).collect()
+        }
         _ => Vec::new(),
     }
 }

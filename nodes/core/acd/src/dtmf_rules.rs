@@ -22,7 +22,7 @@ pub(crate) mod legacy;
 
 pub(crate) use core_types::INTER_DIGIT_TIMEOUT_MS;
 
-use core_types::v1::{FlowKey, Question};
+use core_types::v1::{FlowKey, Question, SlotType};
 
 use crate::Timestamp;
 use crate::tenant_limits::STAR_CODE_DIGITS_MAX;
@@ -31,8 +31,13 @@ use crate::tenant_limits::STAR_CODE_DIGITS_MAX;
 pub(crate) const TERMINATOR: char = '#';
 /// The key that clears an entry.
 const CLEAR: char = '*';
+/// The key that separates an amount from its decimal places. A second one clears the entry.
+pub(crate) const DECIMAL_POINT: char = '*';
 /// Stands for an inter-digit timeout between two buffered keys. No gateway can send it.
 pub(crate) const PAUSE: char = ',';
+
+/// The number of digits that ends an amount without a decimal point.
+const AMOUNT_KEYS_MAX: u32 = 12;
 
 /// The first placeholder character for a masked DTMF digit: the start of Unicode's supplementary
 /// private use area B.
@@ -66,12 +71,35 @@ pub(crate) enum Entry {
     Invalid,
 }
 
+/// Returns the type of the value that the question collects, or `None` if it has no slot.
+pub(crate) fn slot_type(question: &Question) -> Option<SlotType> {
+    let has_slot = question.slot_type() != SlotType::Unspecified
+        && !question.keep.is_empty()
+        && !question.secret;
+    has_slot.then(|| question.slot_type())
+}
+
 /// Returns what `key` does at a question, after the caller has entered `typed`.
 pub(crate) fn key_effect<'a>(question: &'a Question, typed: &str, key: char) -> KeyEffect<'a> {
     let append = |length_max: u32| match typed.chars().count() + 1 >= length_max as usize {
         true => KeyEffect::Complete,
         false => KeyEffect::Append,
     };
+    if let Some(slot_type) = slot_type(question) {
+        let point = typed.find(DECIMAL_POINT);
+        return match (slot_type, key) {
+            (SlotType::Text | SlotType::Unspecified, _) => KeyEffect::Invalid,
+            (_, TERMINATOR | PAUSE) => KeyEffect::Terminate,
+            (SlotType::Amount, DECIMAL_POINT) if point.is_none() && !typed.is_empty() => {
+                KeyEffect::Append
+            }
+            (_, CLEAR) => KeyEffect::Clear,
+            (SlotType::Date, _) => append("DDMMYYYY".len() as u32),
+            (SlotType::Time, _) => append("HHMM".len() as u32),
+            (SlotType::Amount, _) => append(point.map_or(AMOUNT_KEYS_MAX, |at| at as u32 + 3)),
+            (SlotType::Choice, _) => append(if question.choices.len() > 9 { 2 } else { 1 }),
+        };
+    }
     if !question.keep.is_empty() || !typed.is_empty() {
         return match key {
             TERMINATOR | PAUSE => KeyEffect::Terminate,

@@ -13,8 +13,12 @@ mod ivr_hooks;
 mod ivr_store;
 mod prompt_playback;
 pub(crate) mod secret_dtmf_input;
+mod slot_input;
+mod slot_values;
 mod sms_steps;
+mod speech_commands;
 mod speech_confirmation;
+mod speech_grammar;
 mod speech_input;
 mod spoken_variables;
 mod type_ahead;
@@ -29,6 +33,7 @@ pub(crate) use secret_dtmf_input::{
     accepts_masked_digits, has_secret_question, is_recording_paused, lookup_uses_variable,
     lose_digits, patterns_for, queue_digit,
 };
+pub use speech_grammar::question_grammar;
 pub(crate) use speech_input::{check_speech_input, recognition_order, report_speech};
 pub(crate) use type_ahead::{
     KeyTiming, TYPE_AHEAD_END, note_key_held, note_key_press, take_terminator,
@@ -245,6 +250,10 @@ pub(crate) fn prompt_finished(cx: &mut Context<impl IvrHooks>, key: CallKey) {
 
     let flow = flow_of(cx, key);
     if let Some(ActionKind::Ask(question)) = cx.calls.step_kind(&flow, key) {
+        if cx.calls[key].is_reading_back() {
+            cx.calls.set_reading_back(key, false);
+            return continue_flow(cx, key);
+        }
         if Feature::InputRestart.is_enabled(cx.cluster_version)
             && !cx.calls.execution_mut(key).typed.is_empty()
         {
@@ -281,7 +290,7 @@ pub(crate) fn handle_flow_digit(
     let flow = flow_of(cx, key);
     let interrupted = cx.calls.playing_announcement(key);
     let step = cx.calls.step_kind(&flow, key);
-    if discards_digit(cx, key, step, digit) || ignores_key(cx, key, step, digit) {
+    if cx.calls[key].is_reading_back() || discards_digit(cx, key, step, digit) || ignores_key(cx, key, step, digit) {
         return;
     }
     match step {

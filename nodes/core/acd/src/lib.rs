@@ -119,6 +119,7 @@ pub use config_document::{
     order_of, ranks_individual_agents,
 };
 pub use dtmf_masking::SecretDtmfStore;
+pub use ivr::question_grammar;
 pub use snapshot_encoding::TenantRestoreError;
 pub use state_machine_output::{
     AgentRecord, CallOutcome, CallRecord, DecisionRecord, ExternalServiceRequest, LegInstruction,

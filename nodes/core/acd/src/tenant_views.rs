@@ -172,7 +172,10 @@ fn describe_audio(call: CallId, order: &Order, hear: HearAudio) -> String {
     if let Some(recognize) = hear.recognize {
         let grammar = recognize.grammar.unwrap_or_default();
         let names: Vec<&str> = grammar.intents.iter().map(|it| it.name.as_str()).collect();
+        // The offered answer is left out, because it may be personal data.
         let expected = match grammar.digits_max {
+            _ if !grammar.offered_answer.is_empty() => "yes, no or a correction".to_owned(),
+            _ if grammar.slot_type != 0 => grammar.slot_type().word().to_owned(),
             0 => names.join(" "),
             max => format!("{}-{max} digits", grammar.digits_min),
         };

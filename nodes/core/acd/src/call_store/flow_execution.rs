@@ -23,6 +23,7 @@ pub(crate) struct FlowExecution {
     pub(crate) until: Timestamp,
     /// The number of missing or invalid answers to the current question.
     pub(crate) tries: u8,
+    /// The number of times that the current question was asked again without using an attempt.
     pub(crate) repeats: u8,
     /// The DTMF digits of the current answer so far.
     pub(crate) typed: String,
@@ -197,6 +198,9 @@ pub(crate) struct SpeechInput {
     pub(crate) number: u32,
     /// The language of that utterance.
     pub(crate) language: String,
+    /// What else the grammar of that utterance needs. Before cluster version 15 it is `None`, and
+    /// the caller can neither give a command nor correct an answer.
+    pub(crate) dialogue: Option<DialogueContext>,
     /// The answer that the caller is being asked to confirm.
     pub(crate) confirmation: Option<Confirmation>,
     /// A built-in prompt to play before the next question, or an empty string.
@@ -207,28 +211,48 @@ pub(crate) struct SpeechInput {
     pub(crate) is_dtmf_only: bool,
 }
 
-/// A valid answer that a caller has spoken.
+/// The settings that applied when a gateway was told to listen. They keep its order unchanged.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct DialogueContext {
+    /// The date in the contact centre's time zone, in ISO 8601 format.
+    pub(crate) today: String,
+    /// The contact centre's country.
+    pub(crate) country: String,
+}
+
+/// A valid answer that a caller has spoken, or has entered for a slot.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum SpokenAnswer {
     Intent(String),
     /// A string of digits, or a CSAT score.
     Digits(String),
+    /// The value of a slot, as it is stored.
+    Value(String),
 }
 
 /// A request to confirm an answer.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Confirmation {
     pub(crate) answer: SpokenAnswer,
-    /// The intent to offer if the caller says no, or an empty string.
+    /// The intent or slot value to offer if the caller says no, or an empty string.
     pub(crate) alternative: String,
     /// The time from which 1 and 2 mean yes and no while the prompt is playing.
     pub(crate) keys_from: Timestamp,
+    /// True until the caller has heard a slot's value to its end. Input is ignored meanwhile.
+    pub(crate) is_reading_back: bool,
+}
+
+impl Confirmation {
+    pub(crate) fn new(answer: SpokenAnswer, alternative: String, keys_from: Timestamp) -> Self {
+        let is_reading_back = matches!(answer, SpokenAnswer::Value(_));
+        Self { answer, alternative, keys_from, is_reading_back }
+    }
 }
 
 impl SpokenAnswer {
     pub(crate) fn value(&self) -> &str {
         match self {
-            Self::Intent(value) | Self::Digits(value) => value,
+            Self::Intent(value) | Self::Digits(value) | Self::Value(value) => value,
         }
     }
 }

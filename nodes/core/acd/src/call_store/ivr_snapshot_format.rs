@@ -5,7 +5,7 @@ use std::sync::Arc;
 use core_types::v1::hear_audio::VoiceBotStream;
 use core_types::v1::{Flow, Question, RequiredSkill, StepRecord, SurveyAnswer};
 
-use super::flow_execution::SpeechInput;
+use super::flow_execution::{DialogueContext, SpeechInput};
 use super::{
     CallAttributes, Confirmation, FlowExecution, FlowVariable, IvrStepStage, MaskedSecret,
     SpokenAnswer,
@@ -52,6 +52,14 @@ stored! {
         notice: string = 4,
         noises: uint32 = 5,
         is_dtmf_only: bool = 6,
+        dialogue: optional message<SavedDialogueContext> = 7, // Since cluster version 15.
+    }
+}
+
+stored! {
+    DialogueContext as SavedDialogueContext {
+        today: string = 1,
+        country: string = 2,
     }
 }
 
@@ -59,15 +67,18 @@ stored! {
     Confirmation as SavedConfirmation {
         alternative: string = 3,
         keys_from: uint64 = 4,
+        is_reading_back: bool = 6, // Since cluster version 15.
     }
     save(row) {
         value: string = 1 => row.answer.value().to_owned(),
         is_digits: bool = 2 => matches!(row.answer, SpokenAnswer::Digits(_)),
+        is_value: bool = 5 => matches!(row.answer, SpokenAnswer::Value(_)),
     }
     restore(saved) {
-        answer: match saved.is_digits {
-            true => SpokenAnswer::Digits(saved.value),
-            false => SpokenAnswer::Intent(saved.value),
+        answer: match (saved.is_digits, saved.is_value) {
+            (true, _) => SpokenAnswer::Digits(saved.value),
+            (false, true) => SpokenAnswer::Value(saved.value),
+            (false, false) => SpokenAnswer::Intent(saved.value),
         },
     }
 }

@@ -8,6 +8,7 @@ use core_types::v1::{FlowKey, Question, SurveyAnswer};
 use super::dtmf_failover::await_pause_confirmation;
 use super::flow_steps::{execute_flow_action, follow_branch};
 use super::secret_dtmf_input::mark_masked;
+use super::slot_input::offer_keyed_value;
 use super::speech_confirmation::interrupt_speech_with_key;
 use super::type_ahead::{KeyTiming, await_next_digit, expect_terminator};
 use super::{IvrHooks, RECORDED_SURVEYS_MAX, TRIES_EXHAUSTED};
@@ -18,7 +19,8 @@ use crate::context::Context;
 use crate::dtmf_rules::{self, Entry, KeyEffect, PAUSE, PreviousAnswer};
 use crate::slab_table::CallKey;
 
-/// The maximum number of times that a caller can ask for an IVR prompt to be replayed.
+/// The maximum number of times that a caller can have a question replayed, or correct an answer,
+/// without using an attempt.
 const REPEATS_MAX: u8 = 10;
 /// The maximum number of DTMF digits that the CDR stores for one IVR step.
 const RECORDED_DIGITS_MAX: usize = 32;
@@ -82,9 +84,10 @@ fn select_option(
     question: &Question,
     option: &FlowKey,
 ) {
-    let execution = cx.calls.execution_mut(key);
+    if option.again && cx.calls.use_repeat(key) {
+        return;
+    }
     match action(&option.action) {
-        _ if option.again && execution.repeats < REPEATS_MAX => execution.repeats += 1,
         Some(action) => execute_flow_action(cx, key, action),
         None => handle_invalid_input(cx, key, question),
     }
@@ -94,6 +97,9 @@ fn select_option(
 pub(super) fn end_entry(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Question) {
     let typed = cx.calls.execution_mut(key).typed.clone();
     match dtmf_rules::read_entry(question, &typed) {
+        Entry::Digits if dtmf_rules::slot_type(question).is_some() => {
+            offer_keyed_value(cx, key, question)
+        }
         Entry::Digits => {
             let attributes = cx.calls.attributes_mut(key);
             attributes.set_variable(&question.keep, &typed, question.secret);
@@ -138,6 +144,7 @@ pub(super) fn handle_invalid_input(
     key: CallKey,
     question: &Question,
 ) {
+    cx.calls.set_reading_back(key, true);
     let execution = cx.calls.execution_mut(key);
     execution.typed.clear();
     if std::mem::take(&mut execution.is_typed_ahead) {
@@ -182,6 +189,14 @@ fn accept_score(cx: &mut Context, key: CallKey, score: u32) {
 }
 
 impl CallStore {
+    /// Counts a turn that uses no attempt. Returns false if the step has none left.
+    pub(super) fn use_repeat(&mut self, key: CallKey) -> bool {
+        let repeats = &mut self.execution_mut(key).repeats;
+        let is_left = *repeats < REPEATS_MAX;
+        *repeats += u8::from(is_left);
+        is_left
+    }
+
     fn record_digit(&mut self, key: CallKey, digit: char, secret: bool) {
         if let Some(step) = self
             .attributes_mut(key)

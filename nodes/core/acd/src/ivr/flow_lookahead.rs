@@ -1,5 +1,6 @@
-//! Finds the question that a caller would reach if the IVR flow skipped its prompts and pauses.
-//! That question decides whether a DTMF key interrupts them.
+//! Looks ahead in an IVR flow without running it. The next question decides whether a DTMF key
+//! interrupts the prompts before it, and the next destination is where a caller who asks for an agent
+//! goes.
 
 use std::sync::Arc;
 
@@ -46,6 +47,43 @@ pub(super) fn is_accepted_ahead(
     let is_accepted = search_question(cx, key, FlowPosition { flow, step }, digit);
     cx.calls[key].attributes = attributes;
     is_accepted
+}
+
+/// Returns the destination that the caller would reach from the current question if they answered
+/// no question and every lookup failed. A request for an agent therefore passes no check, such as a
+/// PIN or the opening hours, that silence would not pass.
+pub(super) fn fallback_destination(cx: &Context<impl IvrHooks>, key: CallKey) -> Option<Action> {
+    let step = usize::from(cx.calls[key].execution.as_deref()?.step);
+    let mut position = FlowPosition { flow: flow_of(cx, key)?, step };
+    for examined in 0..LOOKAHEAD_STEPS_MAX {
+        let flow = Arc::clone(&position.flow);
+        let step = steps(&flow)?.get(position.step)?;
+        let chosen = match &step.kind {
+            _ if examined > 0 && !queues::step_condition_holds(cx, key, step.when.as_ref()) => None,
+            Some(ActionKind::Ask(question)) => action(&question.otherwise),
+            Some(ActionKind::LookUp(lookup)) => action(&lookup.otherwise),
+            Some(ActionKind::Robot(bot)) => action(&bot.otherwise),
+            Some(ActionKind::Act(act)) => act.kind.as_ref(),
+            _ => None,
+        };
+        match chosen {
+            None | Some(Action::Recording(_) | Action::DoNotCall(_)) => position.step += 1,
+            Some(chosen) => match position_after(cx, &position, Some(chosen)) {
+                Some(next) => position = next,
+                None => return is_destination(chosen).then(|| chosen.clone()),
+            },
+        }
+    }
+    None
+}
+
+/// Returns true if an action takes the caller to a queue, a phone, a callback or voicemail.
+pub(super) fn is_destination(action: &Action) -> bool {
+    match action {
+        Action::MoveTo(_) | Action::CallBack(_) => true,
+        Action::Forward(target) => !matches!(target.kind, Some(Target::Flow(_)) | None),
+        _ => false,
+    }
 }
 
 /// Follows the flow as it would run now. The result of an HTTP lookup is unknown, so beyond a

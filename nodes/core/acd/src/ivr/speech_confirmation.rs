@@ -1,15 +1,19 @@
-//! Asks a caller to confirm a spoken answer that is uncertain, or whose intent has `always-confirm`.
+//! Asks a caller to confirm a slot's value, or a spoken answer that is uncertain or has
+//! `always-confirm`.
 //!
-//! The caller says yes or no, or presses 1 or 2. Any other key ends the confirmation and answers
-//! the question itself.
+//! The caller says yes or no, presses 1 or 2, or says another answer (a correction). Any other key
+//! ends the confirmation and answers the question itself.
 
+use cluster_version::Feature;
 use core_types::v1::Question;
 
 use super::IvrHooks;
 use super::dtmf_input::handle_invalid_input;
 use super::flow_steps::take_fallback;
 use super::prompt_playback::speech_parts;
-use super::speech_input::{accept_answer, accepts_dtmf, reject_utterance};
+use super::slot_values::read_back_parts;
+use super::speech_commands::ask_again;
+use super::speech_input::{accept_answer, accepts_dtmf, reject_utterance, spoken_language};
 use super::type_ahead::expect_terminator;
 use crate::call_store::{Call, Confirmation, IvrStepStage, SpokenAnswer};
 use crate::context::Context;
@@ -19,6 +23,8 @@ use crate::slab_table::CallKey;
 /// The intents of a confirmation, whose phrases are built in for each language.
 pub(super) const YES: &str = "yes";
 pub(super) const NO: &str = "no";
+/// The languages in which workers understand yes and no. The built-in prompts speak the same ones.
+const UNDERSTOOD_LANGUAGES: [&str; 4] = ["de", "en", "fr", "ru"];
 const YES_KEY: char = '1';
 const NO_KEY: char = '2';
 /// A key that arrives this soon after a confirmation has begun was pressed before the caller could
@@ -30,6 +36,8 @@ impl SpokenAnswer {
     /// name it.
     fn request_parts(&self, question: &Question, is_dtmf_only: bool) -> Option<Vec<String>> {
         let subject = match self {
+            // The value has already been read back.
+            Self::Value(_) => return Some(reply_parts(is_dtmf_only).collect()),
             Self::Digits(score) if question.keep.is_empty() => format!("=number:{score}"),
             Self::Digits(digits) => format!("=digits:{digits}"),
             Self::Intent(name) => {
@@ -43,11 +51,23 @@ impl SpokenAnswer {
                 format!("=name:{phrase}")
             }
         };
-        let mut parts = vec!["did-you-mean".to_owned(), subject];
-        parts.extend((!is_dtmf_only).then(|| "say-yes-or-no".to_owned()));
-        parts.push("confirm-keys".to_owned());
-        Some(parts)
+        let offer = ["did-you-mean".to_owned(), subject];
+        Some(offer.into_iter().chain(reply_parts(is_dtmf_only)).collect())
     }
+}
+
+/// Returns the prompts that explain how to reply to a confirmation.
+fn reply_parts(is_dtmf_only: bool) -> impl Iterator<Item = String> {
+    let speech = (!is_dtmf_only).then_some("say-yes-or-no");
+    speech.into_iter().chain(["confirm-keys"]).map(str::to_owned)
+}
+
+/// Returns false if the caller must reply to a confirmation with keys, because yes and no are not
+/// understood in their language.
+pub(super) fn accepts_spoken_reply(cx: &Context, call: &Call) -> bool {
+    let language = spoken_language(cx, call);
+    !Feature::SpeechDialogue.is_enabled(cx.cluster_version)
+        || UNDERSTOOD_LANGUAGES.contains(&language.split('-').next().unwrap_or_default())
 }
 
 impl Call {
@@ -60,14 +80,29 @@ impl Call {
 
 /// Returns the announcement parts of a question, or of the request to confirm an answer to it.
 pub(super) fn question_parts(cx: &Context, key: CallKey, question: &Question) -> Vec<String> {
-    let confirmation = cx.calls[key].speech().and_then(|speech| {
-        speech.confirmation.as_ref()?.answer.request_parts(question, speech.is_dtmf_only)
-    });
-    confirmation.unwrap_or_else(|| speech_parts(cx, key, question.prompt.as_ref()))
+    let call = &cx.calls[key];
+    let is_dtmf_only = call.speech().is_some_and(|speech| speech.is_dtmf_only);
+    if let Some(confirmation) = call.speech().and_then(|speech| speech.confirmation.as_ref()) {
+        let answer = &confirmation.answer;
+        if confirmation.is_reading_back {
+            return read_back_parts(question, answer.value(), &cx.centre.country);
+        }
+        let needs_keys = is_dtmf_only || !accepts_spoken_reply(cx, call);
+        if let Some(parts) = answer.request_parts(question, needs_keys) {
+            return parts;
+        }
+    }
+
+    let mut parts = speech_parts(cx, key, question.prompt.as_ref());
+    let has_failed = call.execution.as_deref().is_some_and(|execution| execution.tries > 0);
+    if !question.keypad_prompt.is_empty() && (is_dtmf_only || has_failed) {
+        parts.push(question.keypad_prompt.clone());
+    }
+    parts
 }
 
-/// Makes the step ask about `answer` next. An answer that cannot be named, such as an unclear
-/// "yes", counts as not understood.
+/// Makes the step ask about `answer` next. After an unclear yes or no, it asks for a plain one. Any
+/// other answer that cannot be named counts as not understood.
 pub(super) fn begin_confirmation(
     cx: &mut Context<impl IvrHooks>,
     key: CallKey,
@@ -77,12 +112,18 @@ pub(super) fn begin_confirmation(
 ) {
     let can_name = |answer: &SpokenAnswer| answer.request_parts(question, false).is_some();
     if !can_name(&answer) {
+        if Feature::SpeechDialogue.is_enabled(cx.cluster_version)
+            && [YES, NO].contains(&answer.value())
+        {
+            "say-yes-or-no".clone_into(&mut cx.calls.speech_mut(key).notice);
+            return ask_again(cx, key, question);
+        }
         return reject_utterance(cx, key, question);
     }
     let other = SpokenAnswer::Intent(alternative.to_owned());
     let alternative = if other != answer && can_name(&other) { alternative } else { "" };
     let (alternative, keys_from) = (alternative.to_owned(), cx.now + REACTION_MS);
-    cx.calls.speech_mut(key).confirmation = Some(Confirmation { answer, alternative, keys_from });
+    cx.calls.speech_mut(key).confirmation = Some(Confirmation::new(answer, alternative, keys_from));
 }
 
 /// Accepts the answer, offers the alternative, or returns to the question, which uses an attempt.
@@ -97,9 +138,11 @@ pub(super) fn answer_confirmation(
     if is_confirmed {
         accept_answer(cx, key, question, &answer);
     } else if !alternative.is_empty() {
-        let answer = SpokenAnswer::Intent(alternative);
-        speech.confirmation =
-            Some(Confirmation { answer, alternative: String::new(), keys_from: 0 });
+        let answer = match answer {
+            SpokenAnswer::Value(_) => SpokenAnswer::Value(alternative),
+            SpokenAnswer::Intent(_) | SpokenAnswer::Digits(_) => SpokenAnswer::Intent(alternative),
+        };
+        speech.confirmation = Some(Confirmation::new(answer, String::new(), 0));
     } else if speech.is_dtmf_only && !accepts_dtmf(question) {
         take_fallback(cx, key);
     } else {

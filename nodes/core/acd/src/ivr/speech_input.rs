@@ -4,25 +4,29 @@
 //! the result. Its handlers change the step's state, and `run_flow` then asks again or moves on.
 //! Every attempt has a new number, so reports about earlier attempts are ignored.
 
+use cluster_version::Feature;
 use core_types::v1::flow_step::Kind as ActionKind;
 use core_types::v1::{
-    GrammarIntent, Question, RecognitionOutcome, RecognitionResult, RecognizeSpeech, ReportSpeech,
-    SpeechGrammar, StepRecord, Utterance,
+    Question, RecognitionOutcome, RecognitionResult, RecognizeSpeech, ReportSpeech, SlotType,
+    SpeechCommand, StepRecord, Utterance,
 };
 
 use super::dtmf_input::{end_entry, handle_invalid_input};
 use super::flow_steps::{follow_branch, take_fallback};
 use super::prompt_playback::play_flow_parts;
 use super::secret_dtmf_input::is_handling_secret;
+use super::slot_input::{offer_value, today};
+use super::speech_commands::{ask_again, execute_command};
+use super::speech_grammar::{current_grammar, digit_range};
 use super::speech_confirmation::{
-    NO, YES, answer_confirmation, begin_confirmation, question_parts,
+    NO, YES, accepts_spoken_reply, answer_confirmation, begin_confirmation, question_parts,
 };
 use super::{HasIvr, IvrHooks, IvrStore, await_stage, continue_flow, flow_definition, steps};
-use crate::call_store::{Call, CallLeg, CallStore, IvrStepStage, SpokenAnswer};
+use crate::call_store::{Call, CallLeg, CallStore, DialogueContext, IvrStepStage, SpokenAnswer};
 use crate::commands::{CommandAccepted, CommandReply};
 use crate::config_document::{Documents, action};
 use crate::context::Context;
-use crate::dtmf_rules::{self, Entry, is_placeholder};
+use crate::dtmf_rules::{self, Entry, is_placeholder, slot_type};
 use crate::invariants::ensure;
 use crate::slab_table::CallKey;
 use crate::{announcements, caller_details};
@@ -44,7 +48,10 @@ const INTENT_VARIABLE: &str = "speech-intent";
 
 /// Returns true if the caller may answer the question by speech.
 pub(super) fn accepts_speech(question: &Question) -> bool {
-    !question.secret && (!question.intents.is_empty() || digit_range(question).is_some())
+    let has_answers = !question.intents.is_empty()
+        || digit_range(question).is_some()
+        || slot_type(question).is_some();
+    has_answers && !question.secret
 }
 
 /// Plays a question, or the request to confirm an answer to it, and listens for an utterance.
@@ -68,17 +75,26 @@ pub(super) fn ask_for_speech(cx: &mut Context<impl IvrHooks>, key: CallKey, ques
 /// listening yet.
 pub(super) fn start_listening(cx: &mut Context, key: CallKey) {
     let call = &cx.calls[key];
-    if call.speech().is_none_or(|speech| speech.number != 0 || speech.is_dtmf_only) {
+    let Some(speech) = call.speech().filter(|speech| speech.number == 0) else { return };
+    let needs_keys = speech.confirmation.is_some() && !accepts_spoken_reply(cx, call);
+    if speech.is_dtmf_only || needs_keys || call.is_reading_back() {
         return;
     }
-    let languages = [caller_details::language_of(cx, call), cx.centre.language.clone()];
-    let language = languages.into_iter().find(|language| !language.is_empty());
+    let language = spoken_language(cx, call);
+    let dialogue = (Feature::SpeechDialogue.is_enabled(cx.cluster_version))
+        .then(|| DialogueContext { today: today(cx), country: cx.centre.country.clone() });
     let attributes = cx.calls.attributes_mut(key);
     attributes.recognitions = attributes.recognitions.saturating_add(1);
     let number = attributes.recognitions;
     let speech = cx.calls.speech_mut(key);
-    (speech.number, speech.language) = (number, language.unwrap_or_else(|| "en".to_owned()));
+    (speech.number, speech.language, speech.dialogue) = (number, language, dialogue);
     cx.calls.resend_caller_order(key);
+}
+
+/// Returns the language in which the caller is expected to speak.
+pub(super) fn spoken_language(cx: &Context, call: &Call) -> String {
+    let languages = [caller_details::language_of(cx, call), cx.centre.language.clone()];
+    languages.into_iter().find(|language| !language.is_empty()).unwrap_or_else(|| "en".to_owned())
 }
 
 /// Returns what the gateway must listen for on a leg.
@@ -91,21 +107,7 @@ pub(crate) fn recognition_order(
     let speech = call.speech().filter(|speech| speech.number != 0)?;
     let question =
         spoken_question(ivr, documents, call).filter(|_| leg.number() == call.caller_leg)?;
-    let mut grammar =
-        SpeechGrammar { language: speech.language.clone(), ..SpeechGrammar::default() };
-    if speech.confirmation.is_some() {
-        let intent = |name: &str| GrammarIntent { name: name.to_owned(), phrases: Vec::new() };
-        grammar.intents = [YES, NO].map(intent).into();
-    } else if let Some(range) = digit_range(question) {
-        (grammar.digits_min, grammar.digits_max) = range;
-    } else {
-        let intents = question.intents.iter().map(|intent| GrammarIntent {
-            name: intent.name.clone(),
-            phrases: intent.phrases.clone(),
-        });
-        grammar.intents = intents.collect();
-    }
-    Some(RecognizeSpeech { number: speech.number, grammar: Some(grammar) })
+    Some(RecognizeSpeech { number: speech.number, grammar: Some(current_grammar(question, speech)) })
 }
 
 /// Handles a gateway's report that the caller has begun to speak, or of what they said.
@@ -144,7 +146,8 @@ pub(super) fn recognition_timed_out(
     handle_recognition(cx, key, question, &result);
 }
 
-/// Runs the action of an intent, or stores spoken digits as if they had been pressed.
+/// Runs the action of an intent, stores a slot's value, or stores spoken digits as if they had been
+/// pressed.
 pub(super) fn accept_answer(
     cx: &mut Context<impl IvrHooks>,
     key: CallKey,
@@ -152,7 +155,9 @@ pub(super) fn accept_answer(
     answer: &SpokenAnswer,
 ) {
     if let Some(step) = cx.calls.current_step_record(key) {
-        answer.value().clone_into(&mut step.pressed);
+        // Free text is personal data, which only the variable holds without redaction.
+        let is_text = slot_type(question) == Some(SlotType::Text);
+        (if is_text { "" } else { answer.value() }).clone_into(&mut step.pressed);
     }
     match answer {
         SpokenAnswer::Intent(name) => {
@@ -163,6 +168,10 @@ pub(super) fn accept_answer(
         SpokenAnswer::Digits(digits) => {
             cx.calls.execution_mut(key).typed.clone_from(digits);
             end_entry(cx, key, question);
+        }
+        SpokenAnswer::Value(value) => {
+            cx.calls.attributes_mut(key).set_variable(&question.keep, value, false);
+            cx.calls.next_step(key);
         }
     }
 }
@@ -185,6 +194,7 @@ pub(crate) fn check_speech_input(cx: &Context<impl HasIvr>) -> Result<(), String
         );
         ensure!(latest == Some(speech.number), "call {id}: listens with an outdated number");
         ensure!(!speech.is_dtmf_only, "call {id}: listens although the engine has failed");
+        ensure!(!call.is_reading_back(), "call {id}: listens while it reads a value back");
     }
     Ok(())
 }
@@ -198,8 +208,18 @@ fn handle_recognition(
     cx.calls.stop_listening(key);
     cx.calls.record_utterance(key, question, result);
     let speech = cx.calls.speech_mut(key);
-    let is_confirming = speech.confirmation.is_some();
+    let (is_confirming, is_dialogue) = (speech.confirmation.is_some(), speech.dialogue.is_some());
     match result.outcome() {
+        RecognitionOutcome::Match | RecognitionOutcome::Uncertain
+            if is_dialogue && result.command() != SpeechCommand::Unspecified =>
+        {
+            execute_command(cx, key, question, result.command());
+        }
+        RecognitionOutcome::Match | RecognitionOutcome::Uncertain
+            if is_dialogue && is_confirming =>
+        {
+            handle_reply(cx, key, question, result);
+        }
         RecognitionOutcome::Match if is_confirming && [YES, NO].contains(&&*result.intent) => {
             answer_confirmation(cx, key, question, result.intent == YES);
         }
@@ -221,6 +241,28 @@ fn handle_recognition(
     }
 }
 
+/// Handles a spoken reply to a confirmation. Only a clear yes accepts the offered answer.
+fn handle_reply(
+    cx: &mut Context<impl IvrHooks>,
+    key: CallKey,
+    question: &Question,
+    result: &RecognitionResult,
+) {
+    let is_certain = result.outcome() == RecognitionOutcome::Match;
+    match result.intent.as_str() {
+        YES if is_certain => answer_confirmation(cx, key, question, true),
+        YES => ask_again(cx, key, question),
+        NO => answer_confirmation(cx, key, question, false),
+        _ => {
+            cx.calls.speech_mut(key).confirmation = None;
+            match cx.calls.use_repeat(key) {
+                true => handle_match(cx, key, question, result),
+                false => reject_utterance(cx, key, question),
+            }
+        }
+    }
+}
+
 /// Accepts a match, or asks the caller to confirm it. A result that is not a valid answer to the
 /// question counts as no match.
 fn handle_match(
@@ -229,6 +271,10 @@ fn handle_match(
     question: &Question,
     result: &RecognitionResult,
 ) {
+    if let Some(slot_type) = slot_type(question) {
+        let value = if slot_type == SlotType::Choice { &result.intent } else { &result.value };
+        return offer_value(cx, key, question, vec![value.clone(), result.alternative.clone()]);
+    }
     let intent = question.intents.iter().find(|intent| intent.name == result.intent);
     let answer = match intent {
         _ if are_valid_digits(question, &result.digits) => {
@@ -238,7 +284,7 @@ fn handle_match(
         None => return reject_utterance(cx, key, question),
     };
     let is_certain = result.outcome() == RecognitionOutcome::Match;
-    if is_certain && intent.is_none_or(|intent| !intent.always_confirm) {
+    if is_certain && !intent.map_or(question.always_confirm, |intent| intent.always_confirm) {
         accept_answer(cx, key, question, &answer);
     } else {
         begin_confirmation(cx, key, question, answer, &result.alternative);
@@ -262,20 +308,30 @@ fn spoken_question<'a>(
 impl CallStore {
     /// Adds an utterance to the CDR, and shows it to the agent if it says what the caller wants.
     fn record_utterance(&mut self, key: CallKey, question: &Question, result: &RecognitionResult) {
-        let is_confirmation = self.speech_mut(key).confirmation.is_some();
+        let speech = self.speech_mut(key);
+        let (is_confirmation, is_dialogue) =
+            (speech.confirmation.is_some(), speech.dialogue.is_some());
+        let is_answer = question.intents.iter().any(|intent| intent.name == result.intent)
+            || question.choices.iter().any(|choice| choice.value == result.intent);
+        let is_reply = is_confirmation && [YES, NO].contains(&&*result.intent);
+        let is_correction = is_confirmation && is_dialogue && is_answer && !is_reply;
+        let intent = match result.command() {
+            command @ (SpeechCommand::Agent | SpeechCommand::Repeat) if is_dialogue => command.word(),
+            _ if is_reply || is_correction || (is_answer && !is_confirmation) => &result.intent,
+            _ => "",
+        };
+        let intent = intent.to_owned();
+
         let text = result.text.chars().filter(|it| !it.is_control() && !is_placeholder(*it));
         let text: String = text.take(TEXT_CHARS_MAX).collect();
         let attributes = self.attributes_mut(key);
         let is_speech = result.outcome() != RecognitionOutcome::NoSpeech && !text.is_empty();
-        if is_speech && !is_confirmation && !question.intents.is_empty() {
+        let is_request = is_speech && (!is_confirmation || is_correction);
+        let is_repeat = is_dialogue && result.command() == SpeechCommand::Repeat;
+        if is_request && !is_repeat && !question.intents.is_empty() {
             attributes.set_variable(TEXT_VARIABLE, &text, false);
         }
         let count: usize = attributes.steps.iter().map(|step| step.utterances.len()).sum();
-        let is_known = match is_confirmation {
-            true => [YES, NO].contains(&&*result.intent),
-            false => question.intents.iter().any(|intent| intent.name == result.intent),
-        };
-        let intent = if is_known { result.intent.clone() } else { String::new() };
         if count < RECORDED_UTTERANCES_MAX
             && let Some(step) = self.current_step_record(key)
         {
@@ -296,17 +352,6 @@ impl CallStore {
 /// Returns true if the question has an answer that the caller can give with keys.
 pub(super) fn accepts_dtmf(question: &Question) -> bool {
     "0123456789*#".chars().any(|digit| dtmf_rules::accepts(question, digit))
-}
-
-/// Returns the minimum and maximum number of digits, if the caller may speak digits.
-fn digit_range(question: &Question) -> Option<(u32, u32)> {
-    if !question.speech {
-        None
-    } else if !question.keep.is_empty() {
-        Some((question.digits_min.max(1), question.digits_max.max(1)))
-    } else {
-        (question.marks > 0).then_some((1, if question.marks > 9 { 2 } else { 1 }))
-    }
 }
 
 fn are_valid_digits(question: &Question, digits: &str) -> bool {

@@ -2,13 +2,14 @@
 //!
 //! - `speak c1.1` reports that the caller has begun to speak.
 //! - `recognise c1.1 match intent=billing text=my_bill` reports a result. It also takes
-//!   `alternative` and `digits`. Both commands use the current number unless `number` is given.
+//!   `alternative`, `digits`, `value` and `command`. Both commands use the current number unless
+//!   `number` is given.
 //! - `show speech c1` prints the call's utterances and variables.
 
 use std::collections::BTreeMap;
 
 use core_types::v1::command::Kind;
-use core_types::v1::{RecognitionOutcome, RecognitionResult, ReportSpeech};
+use core_types::v1::{RecognitionOutcome, RecognitionResult, ReportSpeech, SpeechCommand};
 
 use super::{GoldenScriptRunner, parse_call, parse_leg};
 
@@ -26,13 +27,15 @@ impl GoldenScriptRunner {
         let number = setting("number").parse().ok().or(current).unwrap_or_default();
         let result = outcome.map(|word| {
             let name = format!("RECOGNITION_OUTCOME_{}", word.to_uppercase().replace('-', "_"));
+            let command = SpeechCommand::WORDS.iter().find(|it| it.word == setting("command"));
             RecognitionResult {
                 outcome: RecognitionOutcome::from_str_name(&name).expect("a known outcome").into(),
                 text: setting("text").replace('_', " "),
                 intent: setting("intent"),
                 alternative: setting("alternative"),
                 digits: setting("digits"),
-                ..RecognitionResult::default()
+                value: setting("value").replace('_', " "),
+                command: command.map_or(0, |it| it.value),
             }
         });
         self.send(Kind::ReportSpeech(ReportSpeech { call, leg, owner_epoch, number, result }));

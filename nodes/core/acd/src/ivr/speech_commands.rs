@@ -1,0 +1,56 @@
+//! Executes the commands that a caller can give at any question that listens: "agent" and "repeat".
+
+use core_types::v1::{Question, SpeechCommand};
+
+use super::dtmf_input::handle_invalid_input;
+use super::flow_lookahead::{fallback_destination, is_destination};
+use super::flow_steps::execute_flow_action;
+use super::speech_input::reject_utterance;
+use super::{IvrHooks, end_flow, flow_of};
+use crate::config_document::{self, action};
+use crate::context::Context;
+use crate::slab_table::CallKey;
+
+/// The key that reaches the operator by convention.
+const OPERATOR_KEY: &str = "0";
+
+pub(super) fn execute_command(
+    cx: &mut Context<impl IvrHooks>,
+    key: CallKey,
+    question: &Question,
+    command: SpeechCommand,
+) {
+    match command {
+        SpeechCommand::Agent => request_agent(cx, key, question),
+        SpeechCommand::Repeat | SpeechCommand::Unspecified => ask_again(cx, key, question),
+    }
+}
+
+/// Plays the question or the confirmation again. This uses no attempt while repeats are left.
+pub(super) fn ask_again(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Question) {
+    if cx.calls.use_repeat(key) {
+        cx.calls.set_reading_back(key, true);
+    } else {
+        handle_invalid_input(cx, key, question);
+    }
+}
+
+fn request_agent(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Question) {
+    let flow = flow_of(cx, key);
+    let flow = flow.as_deref().and_then(config_document::flow);
+    if let Some(action) = flow.and_then(|flow| action(&flow.agent_request)) {
+        return execute_flow_action(cx, key, action);
+    }
+    if cx.calls.is_queued(key) {
+        // The caller is already waiting for an agent, and only wants no more questions.
+        return end_flow(cx, key);
+    }
+
+    let operator = question.keys.iter().find(|option| option.key == OPERATOR_KEY);
+    let operator = operator.and_then(|option| action(&option.action));
+    let operator = operator.filter(|action| is_destination(action)).cloned();
+    match operator.or_else(|| fallback_destination(cx, key)) {
+        Some(action) => execute_flow_action(cx, key, &action),
+        None => reject_utterance(cx, key, question),
+    }
+}
