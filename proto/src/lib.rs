@@ -10,8 +10,9 @@ pub mod rest_metadata;
 
 pub use api_types::{
     DESCRIPTORS, INTER_DIGIT_TIMEOUT_MS, MEDIA_CONNECT_TIMEOUT_MS, REFUSAL_RETENTION_MS,
-    RefusalCause, SOUND_FILE_BYTES_MAX, TenantName, UNCOMMITTED_PAUSE_TONE_MS, call_statistics,
-    caller_id_spellings, sms, with_plus_sign, without_separators,
+    RefusalCause, SOUND_FILE_BYTES_MAX, SPOKEN_NAME_CHARS_MAX, TenantName,
+    UNCOMMITTED_PAUSE_TONE_MS, call_statistics, caller_id_spellings, is_speakable_name, sms,
+    with_plus_sign, without_separators,
 };
 
 /// Version 1 of every message and service.

@@ -3,6 +3,8 @@
 //!
 //! A cluster node synthesises the name while the preceding part of the greeting plays. If the audio
 //! is not ready in time, the greeting continues without it. The audio is cached in memory only.
+//!
+//! The read-back of a slot's text is synthesised in the same way, but is spelled instead of omitted.
 
 use std::{
     collections::VecDeque,
@@ -17,19 +19,26 @@ use fair_share::{FairSemaphore, Limits};
 use media::MediaPlane;
 use mtls::GrpcChannelPool;
 use proto::v1::{SpeakNameRequest, sounds_client::SoundsClient};
+use speech::Language;
 use tokio::{
     runtime::Handle,
-    time::{Instant, timeout},
+    task::spawn_blocking,
+    time::{Instant, sleep, timeout},
 };
 
 use crate::{
     audio_download::collect_audio, cluster_config::SharedDirectory,
-    cluster_config_sync::known_endpoints,
+    cluster_config_sync::known_endpoints, text_read_back,
 };
 
 /// The prefix of the keys under which the synthesised audio of caller names is stored in the
 /// gateway's audio cache. A full key is `name/<language>/<name>`.
 const NAME_PREFIX: &str = "name/";
+/// The prefix of the keys of read-back texts.
+const TEXT_PREFIX: &str = "text/";
+/// A read-back is spelled if its audio takes longer than this. The announcement would skip it after
+/// the prompt `did-you-mean` and a further [`media::LATE_MS_MAX`].
+const READ_BACK_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum number of caller names whose synthesised audio is cached.
 const NAMES_MAX: usize = 500;
 /// The concurrent TTS requests. A greeting omits a name that is beyond its tenant's share.
@@ -116,6 +125,43 @@ impl CallerNameTts {
                 }
             }
             drop(slot);
+        });
+        prompt_name
+    }
+
+    /// Returns the key of the audio that reads a short text back, and prepares that audio in the
+    /// background if it is not cached.
+    pub(crate) fn read_back_prompt(&self, tenant: u32, text: &str, language: &str) -> String {
+        let prompt_name = format!("{TEXT_PREFIX}{language}/{text}");
+        if !self.media.reserve_prompt(&prompt_name) {
+            return prompt_name;
+        }
+        let slot = self.permits.try_acquire(&tenant.to_string());
+        let (names, reserved_name) = (self.clone(), prompt_name.clone());
+        let voice = Language::from_tag(language).unwrap_or(Language::English);
+        let request = SpeakNameRequest {
+            name: text.to_owned(),
+            language: language.to_owned(),
+            tenant_number: tenant,
+        };
+        self.runtime.spawn(async move {
+            let audio = match slot {
+                Some(_slot) => {
+                    timeout(READ_BACK_TIMEOUT, names.synthesize(&request)).await.ok().flatten()
+                }
+                None => None,
+            };
+            if audio.is_some_and(|audio| names.media.put_prompt(&reserved_name, audio.samples())) {
+                return names.cache(reserved_name);
+            }
+
+            let spelled = spawn_blocking(move || text_read_back::spell(&request.name, voice)).await;
+            if !names.media.put_prompt(&reserved_name, &spelled.unwrap_or_default()) {
+                tracing::error!("cannot read a text back: the gateway's audio cache is full");
+            }
+            // The announcement holds the audio by then. A later one tries text-to-speech again.
+            sleep(TTS_TIMEOUT).await;
+            names.evict(&reserved_name);
         });
         prompt_name
     }

@@ -74,6 +74,7 @@ mod sip_worker;
 mod speech_recognition;
 mod startup_config;
 mod tcp_transport;
+mod text_read_back;
 mod token_bucket;
 mod trunk_config;
 mod trunks;

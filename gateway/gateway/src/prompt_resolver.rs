@@ -15,7 +15,7 @@ use speech::{
     spoken_values::{self, Locale, SpokenValue},
 };
 
-use crate::{caller_name_tts::CallerNameTts, cluster_config::ClusterConfigView};
+use crate::{caller_name_tts::CallerNameTts, cluster_config::ClusterConfigView, text_read_back};
 
 /// Prefix under which the media plane caches prompt audio that was downloaded from the cluster.
 const AUDIO_PREFIX: &str = "sound/";
@@ -24,6 +24,8 @@ const VOICE_PREFIX: &str = "voice/";
 /// Marks a part of an announcement as a caller's name to be spoken by text-to-speech, as in
 /// `=name:Anna`.
 const CALLER_NAME_PREFIX: &str = "=name:";
+/// Marks a part of an announcement as a text that the caller must hear even without text-to-speech.
+const TEXT_PREFIX: &str = "=text:";
 /// Prefix under which the media plane caches voicemail audio.
 const VOICEMAIL_PREFIX: &str = "message/";
 /// Maximum number of voicemails cached for replay.
@@ -98,6 +100,9 @@ impl PromptResolver {
         for part in parts {
             if let Some(name) = part.strip_prefix(CALLER_NAME_PREFIX) {
                 resolved.push(self.caller_names.prompt_name(tenant, name, tag));
+            } else if let Some(text) = part.strip_prefix(TEXT_PREFIX) {
+                let prompt = |piece| self.caller_names.read_back_prompt(tenant, piece, tag);
+                resolved.extend(text_read_back::pieces(text).into_iter().map(prompt));
             } else if let Some(input) = part.strip_prefix('=') {
                 let (format, text) = input.split_once(':').unwrap_or(("digits", input));
                 // The shard has usually checked the value already. It cannot check secret DTMF

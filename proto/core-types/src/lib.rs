@@ -38,7 +38,7 @@ pub use proto_reflection::{
 };
 pub use recording_policy::RecordingPolicy;
 pub use refusal_cause::{REFUSAL_RETENTION_MS, RefusalCause};
-pub use spoken_caller_names::is_speakable_name;
+pub use spoken_caller_names::{SPOKEN_NAME_CHARS_MAX, is_speakable_name};
 pub use tenant_name::TenantName;
 
 /// This crate's part of the protobuf package `cordboard.v1`.

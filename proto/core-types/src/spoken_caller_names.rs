@@ -1,12 +1,12 @@
 //! Validates caller names for text-to-speech.
 
 /// The maximum length of a name that is spoken by text-to-speech.
-const SPOKEN_CHARS_MAX: usize = 64;
+pub const SPOKEN_NAME_CHARS_MAX: usize = 64;
 
 /// Returns whether a name is suitable for a spoken greeting: one short line that contains a letter.
 #[must_use]
 pub fn is_speakable_name(text: &str) -> bool {
-    text.chars().count() <= SPOKEN_CHARS_MAX
+    text.chars().count() <= SPOKEN_NAME_CHARS_MAX
         && text.chars().any(char::is_alphabetic)
         && !text.chars().any(char::is_control)
 }

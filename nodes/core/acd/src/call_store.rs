@@ -34,8 +34,8 @@ pub(crate) use call_timeline::{CallTimeline, Segment, SegmentResult};
 pub(crate) use campaign_attempt::{CampaignAttempt, DialStage, Dialling, campaign_name};
 pub(crate) use desk_details::AgentNote;
 pub(crate) use flow_execution::{
-    CallAttributes, Confirmation, FlowExecution, FlowVariable, IvrStepStage, MaskedSecret,
-    SpokenAnswer,
+    CallAttributes, Confirmation, DialogueContext, FlowExecution, FlowVariable, IvrStepStage,
+    MaskedSecret, SpeechInput, SpokenAnswer,
 };
 pub(crate) use queue_entry::{CallbackRequest, QueueEntry};
 pub(crate) use recording_state::{

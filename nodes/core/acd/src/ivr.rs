@@ -290,7 +290,10 @@ pub(crate) fn handle_flow_digit(
     let flow = flow_of(cx, key);
     let interrupted = cx.calls.playing_announcement(key);
     let step = cx.calls.step_kind(&flow, key);
-    if cx.calls[key].is_reading_back() || discards_digit(cx, key, step, digit) || ignores_key(cx, key, step, digit) {
+    if cx.calls[key].is_reading_back()
+        || discards_digit(cx, key, step, digit)
+        || ignores_key(cx, key, step, digit)
+    {
         return;
     }
     match step {

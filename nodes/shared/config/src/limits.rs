@@ -133,6 +133,10 @@ pub const BOT_SECONDS: RangeInclusive<u32> = 5..=3_600;
 pub const INTENTS_MAX: usize = 100;
 /// Maximum number of speech intents per IVR `ask` step.
 pub const SPEECH_INTENTS_MAX: usize = 50;
+/// The maximum number of choices of a slot, whose positions have at most two digits.
+pub const SLOT_CHOICES_MAX: usize = 99;
+/// The maximum number of synonyms of one choice.
+pub const SYNONYMS_MAX: usize = 20;
 /// Maximum number of phrases per speech intent.
 pub const INTENT_PHRASES_MAX: usize = 50;
 /// Maximum number of phrases in all intents of an `ask` step. Each attempt sends them to a gateway.

@@ -29,6 +29,7 @@ mod reference_docs;
 mod renamed_yaml_keys;
 mod report_validation;
 mod single_document_errors;
+mod slot_validation;
 mod sms_validation;
 mod speech_validation;
 mod tenant_isolation;

@@ -5,10 +5,9 @@ use std::sync::Arc;
 use core_types::v1::hear_audio::VoiceBotStream;
 use core_types::v1::{Flow, Question, RequiredSkill, StepRecord, SurveyAnswer};
 
-use super::flow_execution::{DialogueContext, SpeechInput};
 use super::{
-    CallAttributes, Confirmation, FlowExecution, FlowVariable, IvrStepStage, MaskedSecret,
-    SpokenAnswer,
+    CallAttributes, Confirmation, DialogueContext, FlowExecution, FlowVariable, IvrStepStage,
+    MaskedSecret, SpeechInput, SpokenAnswer,
 };
 use crate::config_document::{self, Document};
 use crate::dtmf_rules::PreviousAnswer;

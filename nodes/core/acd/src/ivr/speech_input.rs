@@ -17,10 +17,10 @@ use super::prompt_playback::play_flow_parts;
 use super::secret_dtmf_input::is_handling_secret;
 use super::slot_input::{offer_value, today};
 use super::speech_commands::{ask_again, execute_command};
-use super::speech_grammar::{current_grammar, digit_range};
 use super::speech_confirmation::{
     NO, YES, accepts_spoken_reply, answer_confirmation, begin_confirmation, question_parts,
 };
+use super::speech_grammar::{current_grammar, digit_range};
 use super::{HasIvr, IvrHooks, IvrStore, await_stage, continue_flow, flow_definition, steps};
 use crate::call_store::{Call, CallLeg, CallStore, DialogueContext, IvrStepStage, SpokenAnswer};
 use crate::commands::{CommandAccepted, CommandReply};
@@ -107,7 +107,10 @@ pub(crate) fn recognition_order(
     let speech = call.speech().filter(|speech| speech.number != 0)?;
     let question =
         spoken_question(ivr, documents, call).filter(|_| leg.number() == call.caller_leg)?;
-    Some(RecognizeSpeech { number: speech.number, grammar: Some(current_grammar(question, speech)) })
+    Some(RecognizeSpeech {
+        number: speech.number,
+        grammar: Some(current_grammar(question, speech)),
+    })
 }
 
 /// Handles a gateway's report that the caller has begun to speak, or of what they said.
@@ -316,8 +319,12 @@ impl CallStore {
         let is_reply = is_confirmation && [YES, NO].contains(&&*result.intent);
         let is_correction = is_confirmation && is_dialogue && is_answer && !is_reply;
         let intent = match result.command() {
-            command @ (SpeechCommand::Agent | SpeechCommand::Repeat) if is_dialogue => command.word(),
-            _ if is_reply || is_correction || (is_answer && !is_confirmation) => &result.intent,
+            command @ (SpeechCommand::Agent | SpeechCommand::Repeat) if is_dialogue => {
+                command.word()
+            }
+            _ if is_reply || is_correction || (is_answer && !is_confirmation) => {
+                result.intent.as_str()
+            }
             _ => "",
         };
         let intent = intent.to_owned();

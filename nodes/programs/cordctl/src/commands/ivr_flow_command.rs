@@ -132,7 +132,7 @@ impl_to_json! { FlowEventView => after_ms, event, what, recognition: OmitEmpty }
 
 impl_to_json! { RecognitionResult as it =>
     outcome = recognition_outcome_name(it.outcome()), intent: Nullable, alternative: Nullable,
-    digits: Nullable,
+    digits: Nullable, value: OmitEmpty, command: OmitEmpty = it.command().word(),
 }
 
 pub(crate) async fn run(
@@ -241,10 +241,10 @@ impl FlowEventView {
     fn details(&self) -> String {
         let what = &self.what;
         match &self.recognition {
-            Some(result @ RecognitionResult { intent, alternative, digits, .. }) => {
+            Some(result @ RecognitionResult { intent, alternative, digits, value, .. }) => {
                 let outcome = recognition_outcome_name(result.outcome());
-                let found =
-                    non_empty(intent).or(non_empty(digits)).map(|found| format!(": {found}"));
+                let found = [intent.as_str(), digits, value, result.command().word()];
+                let found = found.into_iter().find_map(non_empty).map(|found| format!(": {found}"));
                 let alternative = non_empty(alternative).map(|other| format!(" or {other}"));
                 let (found, alternative) =
                     (found.unwrap_or_default(), alternative.unwrap_or_default());
@@ -414,6 +414,10 @@ fn tree(flow: &Steps) -> Vec<FlowTreeLine> {
         };
         tree.extend(branches.into_iter().map(|text| FlowTreeLine { depth: 1, text }));
     }
+    tree.extend(flow.agent_request.iter().map(|action| FlowTreeLine {
+        depth: 0,
+        text: format!("agent request: {}", describe_action(action)),
+    }));
     tree
 }
 
@@ -455,7 +459,14 @@ fn describe_inputs(ask: &Question) -> Vec<String> {
         let action = intent.action.as_ref().map_or_else(|| "continue".to_owned(), describe_action);
         format!("intent {} {action}", intent.name)
     }));
-    if !ask.keep.is_empty() {
+    if ask.slot_type != 0 {
+        let values = ask.choices.iter().map(|choice| choice.value.as_str());
+        let slot = match values.collect::<Vec<_>>().join(", ") {
+            values if values.is_empty() => ask.slot_type().word().to_owned(),
+            values => format!("choice of {values}"),
+        };
+        answers.push(format!("{slot}, stored in the variable {}", ask.keep));
+    } else if !ask.keep.is_empty() {
         let source = if ask.speech { "spoken or DTMF" } else { "DTMF" };
         answers.push(format!("{source} digits, stored in the variable {}", ask.keep));
     }

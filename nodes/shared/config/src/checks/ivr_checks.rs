@@ -179,16 +179,25 @@ fn missing_languages(
 
 /// Returns the prompts that a step plays, each with the path of its field within the step.
 fn prompts_of_step(step: &FlowStep) -> impl Iterator<Item = (String, &str)> {
-    let (field, speech, intents) = match &step.kind {
-        Some(ActionKind::Say(speech)) => ("say", Some(speech), &[][..]),
-        Some(ActionKind::Ask(ask)) => ("ask", ask.prompt.as_ref(), &ask.intents[..]),
-        _ => ("", None, &[][..]),
+    let (field, speech, question) = match &step.kind {
+        Some(ActionKind::Say(speech)) => ("say", Some(speech), None),
+        Some(ActionKind::Ask(ask)) => ("ask", ask.prompt.as_ref(), Some(ask)),
+        _ => ("", None, None),
     };
     let parts = speech.into_iter().flat_map(|speech| &speech.parts);
-    let confirmations = intents.iter().map(|intent| {
+    let confirmations = question.into_iter().flat_map(|ask| &ask.intents).map(|intent| {
         let field = format!("intents.{}.confirm-prompt", path_segment(&intent.name));
         (field, intent.confirm_prompt.as_str())
     });
     let prompts = parts.map(move |part| (field.to_owned(), part.prompt.as_str()));
-    prompts.chain(confirmations).filter(|(_, prompt)| !prompt.is_empty())
+    let choices = question.into_iter().flat_map(|ask| ask.choices.iter().enumerate());
+    let choices = choices.map(|(index, choice)| {
+        (format!("choices[{index}].confirm-prompt"), choice.confirm_prompt.as_str())
+    });
+    let keypad = question.map(|ask| ("keypad-prompt".to_owned(), ask.keypad_prompt.as_str()));
+    prompts
+        .chain(confirmations)
+        .chain(choices)
+        .chain(keypad)
+        .filter(|(_, prompt)| !prompt.is_empty())
 }

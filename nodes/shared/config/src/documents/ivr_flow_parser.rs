@@ -4,6 +4,7 @@ mod dtmf_input_step;
 mod http_lookup_step;
 mod ivr_flow_printer;
 mod ivr_step_reachability;
+mod slot_step;
 mod speech_intents;
 mod voice_bot_step;
 
@@ -41,6 +42,8 @@ pub(crate) const FLOW_ACTIONS: [&str; 11] = [
     "recording",
     "do-not-call",
 ];
+/// The key of the action for callers who ask for an agent.
+const AGENT_REQUEST: &str = "agent-request";
 /// The syntax of each kind of IVR step, listed in the error message for an invalid step.
 const STEP_ALLOWED: &str = "{ say: PROMPT }, { ask: PROMPT, keys: ... }, { wait: 10s }, { set: ... }, \
     { http-lookup: URL, keep: ... }, { bot: URL }, { sms: TEMPLATE }, { recording: start }, \
@@ -52,9 +55,13 @@ pub(crate) fn parse_flow(
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Flow {
     let Some(node) = fields.require("steps", STEP_ALLOWED, diagnostics) else {
+        fields.take(AGENT_REQUEST, diagnostics);
         return Flow { name, ..Flow::default() };
     };
     let (line, errors) = (node.line, diagnostics.errors.len());
+    let agent_request = fields.take(AGENT_REQUEST, diagnostics).and_then(|node| {
+        routing_rules::parse_action(node, AGENT_REQUEST, &FLOW_ACTIONS, diagnostics)
+    });
     let mut steps = Vec::new();
     let mut lines = Vec::new();
     for (path, item) in read_items(node, "steps", limits::STEPS_MAX, diagnostics) {
@@ -65,10 +72,11 @@ pub(crate) fn parse_flow(
         if steps.is_empty() {
             diagnostics.report(line, "steps", "the flow has no steps", STEP_ALLOWED);
         } else {
-            ivr_step_reachability::check(&steps, &lines, diagnostics);
+            let agent_jump = jump_label(agent_request.as_ref()).zip(fields.line_of(AGENT_REQUEST));
+            ivr_step_reachability::check(&steps, &lines, agent_jump, diagnostics);
         }
     }
-    Flow { name, steps, ..Flow::default() }
+    Flow { name, steps, agent_request }
 }
 
 fn parse_step(

@@ -71,6 +71,7 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             for (index, step) in flow.steps.iter().enumerate() {
                 collector.step(&format!("steps[{index}]"), step);
             }
+            collector.action("agent-request", flow.agent_request.as_ref(), false);
 
             // Unlike a queue, a flow may play only prompts that are declared or built in.
             collector
@@ -269,6 +270,11 @@ impl<'a> ReferenceCollector<'a> {
                     let field = format!("{path}.confirm-prompt");
                     self.required(field, "Prompt", &intent.confirm_prompt);
                 }
+                for (index, choice) in question.choices.iter().enumerate() {
+                    let field = format!("{path}.choices[{index}].confirm-prompt");
+                    self.required(field, "Prompt", &choice.confirm_prompt);
+                }
+                self.required(format!("{path}.keypad-prompt"), "Prompt", &question.keypad_prompt);
                 // An IVR menu's `otherwise` action does not count towards routing loops, because
                 // the caller can avoid it by entering digits.
                 self.action(&format!("{path}.otherwise"), question.otherwise.as_ref(), false);

@@ -1,4 +1,4 @@
-//! Runs the random scenarios with IVR steps that accept speech, and with valid, invalid and stale
+//! Runs the random scenarios with IVR steps that accept speech or collect slots, and with valid, invalid and stale
 //! recognition reports.
 
 use std::collections::BTreeSet;
@@ -6,8 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use core_types::v1::command::Kind;
 use core_types::v1::{
-    EndAnnouncement, FlowStep, PressDigits, RecognitionResult, ReportSpeech, SpeechIntent,
-    flow_step,
+    EndAnnouncement, FlowStep, PressDigits, RecognitionResult, ReportSpeech, SlotChoice,
+    SpeechIntent, flow_step,
 };
 
 use super::{RandomScenario, STEPS, small_limits};
@@ -16,7 +16,7 @@ use crate::{
     voicemail,
 };
 
-const SEEDS: u64 = 12;
+const SEEDS: u64 = 24;
 
 impl RandomScenario {
     /// Puts a question that accepts speech near the start of a flow.
@@ -35,6 +35,13 @@ impl RandomScenario {
                 always_confirm: self.rng.u8(..4) == 0,
             });
         }
+        if self.rng.bool() {
+            (question.keep, question.slot_type) = ("k0".to_owned(), self.rng.i32(1..=6));
+            (question.dates, question.keypad_prompt) = (self.rng.i32(0..3), self.text(&["", "p0"]));
+            let choice = |value: &str| SlotChoice { value: value.into(), ..SlotChoice::default() };
+            question.choices = ["a", "b"].map(choice).into();
+        }
+        question.always_confirm = self.rng.u8(..4) == 0;
         let step = FlowStep { kind: Some(flow_step::Kind::Ask(question)), ..FlowStep::default() };
         steps.insert(self.rng.usize(..=steps.len().min(1)), step);
     }
@@ -53,6 +60,8 @@ impl RandomScenario {
         for document in documents.iter_mut().filter_map(|document| document.kind.as_mut()) {
             if let Document::Flow(flow) = document {
                 self.add_spoken_question(&mut flow.steps);
+                let action = self.action(&["q0".to_owned()], &["a1".to_owned()]);
+                flow.agent_request = action.filter(|_| self.rng.bool());
             }
         }
         entry
@@ -69,16 +78,20 @@ impl RandomScenario {
             outcome: [1, 1, 1, 2, 2, 2, 3, 4, 4, 5, 0, 99][self.rng.usize(..12)],
             text: self.text(&["", "words", "\u{100000}\n"]),
             intent: self.text(&["a", "b", "yes", "no", "other"]),
-            alternative: self.text(&["", "a", "b", "other"]),
+            alternative: self.text(&["", "a", "b", "other", "03:00"]),
             digits: self.text(&["", "1", "10", "123", "1234567", "x"]),
-            ..RecognitionResult::default()
+            value: self.text(&["", "2099-03-02", "1970-01-01", "15:00", "49.90", "\u{100000}"]),
+            command: [0, 0, 0, 0, 0, 0, 0, 1, 2, 9][self.rng.usize(..10)],
         };
         Some(match self.rng.u8(..8) {
             0 => {
-                let digits = self.text(&["1", "2", "9", "#", "*"]);
+                let digits = self.text(&["1", "2", "9", "#", "*", "1203#", "4*5#1"]);
                 Kind::PressDigits(PressDigits { call, leg, digits, tenure: 0 })
             }
-            1 => Kind::EndSpeech(EndAnnouncement { call, leg, tenure: 0, number: announcement }),
+            // A call that does not listen is usually reading a value back.
+            choice if choice == 1 || (number == 0 && choice > 4) => {
+                Kind::EndSpeech(EndAnnouncement { call, leg, tenure: 0, number: announcement })
+            }
             choice => Kind::ReportSpeech(ReportSpeech {
                 call,
                 leg,
@@ -141,7 +154,18 @@ fn speech_recognition_keeps_the_invariants_under_random_commands() {
         assert!(run.is_ok(), "seed {seed} failed");
     }
     // The scenarios must have reached these prompts, or the test proves little.
-    for part in ["did-you-mean", "=name:a", "=name:b", "not-understood", "use-keypad"] {
-        assert!(seen.contains(part), "no caller heard {part}, only {seen:?}");
+    for part in [
+        "did-you-mean",
+        "=name:a",
+        "=name:b",
+        "not-understood",
+        "use-keypad",
+        "=date:",
+        "=time:",
+        "=money:",
+        "=text:",
+    ] {
+        let is_seen = seen.iter().any(|heard| heard.starts_with(part));
+        assert!(is_seen, "no caller heard {part}, only {seen:?}");
     }
 }

@@ -3,7 +3,7 @@
 use api_types::v1::{Document, FlowKey, FlowStep, Question, document, flow_step};
 use cluster_version::Feature;
 
-use super::{FLOW_ACTIONS, speech_intents::parse_speech_input};
+use super::{FLOW_ACTIONS, slot_step, speech_intents::parse_speech_input};
 use crate::documents::audio_prompt_yaml::parse_speech;
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
@@ -37,9 +37,14 @@ pub(super) fn parse_ask_step(
         ..Question::default()
     };
     (question.csat_from_zero, question.marks) = parse_csat_scale(fields, diagnostics);
+    slot_step::parse_slot(&mut question, fields, diagnostics);
     if !question.keep.is_empty() {
-        (question.digits_min, question.digits_max) = parse_digit_range(fields, diagnostics);
-        question.secret = fields.boolean("secret", diagnostics);
+        if fields.has("type") {
+            slot_step::reject_digit_settings(fields, diagnostics);
+        } else {
+            (question.digits_min, question.digits_max) = parse_digit_range(fields, diagnostics);
+            question.secret = fields.boolean("secret", diagnostics);
+        }
         for field in ["keys", "extensions", "csat"] {
             reject_ineffective(
                 fields,
@@ -52,9 +57,10 @@ pub(super) fn parse_ask_step(
     }
     question.extensions = fields.integer("extensions", &limits::EXTENSION_DIGITS, diagnostics);
     parse_speech_input(&mut question, fields, diagnostics);
+    parse_dialogue_settings(&mut question, fields, diagnostics);
     match fields.take("keys", diagnostics) {
         Some(node) => question.keys = parse_menu_keys(node, &keys, diagnostics),
-        None if fields.has("intents") => {}
+        None if fields.has("intents") || fields.has("type") => {}
         None if question.keep.is_empty() && question.marks == 0 && question.extensions == 0 => {
             let line = fields.line();
             diagnostics.report(
@@ -67,6 +73,25 @@ pub(super) fn parse_ask_step(
         None => {}
     }
     question
+}
+
+/// Adds `always-confirm` and `keypad-prompt`, which need a step that accepts speech.
+fn parse_dialogue_settings(
+    question: &mut Question,
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) {
+    question.always_confirm = fields.boolean("always-confirm", diagnostics);
+    if question.always_confirm && (!question.speech || fields.has("type")) {
+        let reason = "the step accepts no spoken digits";
+        let allowed = "with speech: true, or in an intent; a slot is always confirmed";
+        reject_ineffective(fields, "always-confirm", reason, allowed, diagnostics);
+    }
+    question.keypad_prompt = fields.name("keypad-prompt", diagnostics);
+    if !question.speech && !fields.has("type") && !fields.has("intents") {
+        let (reason, allowed) = ("the step accepts only keys", "only with type, speech or intents");
+        reject_ineffective(fields, "keypad-prompt", reason, allowed, diagnostics);
+    }
 }
 
 /// Parses a CSAT scale, such as `5`, `1-5` or `0-10`. Returns whether it starts at 0, and its

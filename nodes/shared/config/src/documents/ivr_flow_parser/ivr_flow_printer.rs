@@ -3,16 +3,19 @@
 use api_types::v1::{Flow, FlowKey, FlowSet, FlowStep, Question, flow_step::Kind as ActionKind};
 
 use super::{
-    dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup, speech_intents::print_intent,
-    voice_bot_step::print_bot_step,
+    AGENT_REQUEST, dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup,
+    slot_step::print_slot, speech_intents::print_intent, voice_bot_step::print_bot_step,
 };
 use crate::documents::{audio_prompt_yaml::print_speech, routing_yaml::print_skill_requirements};
 use crate::documents::{routing_yaml, sms};
 use crate::yaml::yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration};
 
 pub(crate) fn print_flow(flow: &Flow) -> YamlMappingBuilder {
-    YamlMappingBuilder::document("Flow", &flow.name)
-        .list("steps", flow.steps.iter().map(print_step))
+    let mut mapping = YamlMappingBuilder::document("Flow", &flow.name);
+    if let Some(action) = &flow.agent_request {
+        mapping = mapping.with(AGENT_REQUEST, routing_yaml::print_action(action));
+    }
+    mapping.list("steps", flow.steps.iter().map(print_step))
 }
 
 fn print_step(step: &FlowStep) -> YamlOutput {
@@ -74,8 +77,8 @@ fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappi
         Some(speech) => mapping.with("ask", print_speech(speech)),
         None => mapping,
     };
-    mapping = mapping.text("keep", &question.keep);
-    if !question.keep.is_empty() {
+    mapping = print_slot(mapping.text("keep", &question.keep), question);
+    if !question.keep.is_empty() && question.slot_type == 0 {
         let (min, max) = (question.digits_min, question.digits_max);
         mapping = mapping.with(
             "digits",
@@ -89,6 +92,8 @@ fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappi
             false => YamlOutput::Number(question.marks),
         })
         .boolean("speech", question.speech)
+        .boolean("always-confirm", question.always_confirm)
+        .text("keypad-prompt", &question.keypad_prompt)
         .duration("wait", question.wait_seconds)
         .number("tries", question.tries)
         .number("extensions", question.extensions)

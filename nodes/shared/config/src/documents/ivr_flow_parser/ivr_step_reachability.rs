@@ -6,7 +6,7 @@ use api_types::v1::{
     Action, FlowStep, Question, Target, action, flow_step::Kind as ActionKind, target,
 };
 
-use super::{is_conditional, jump_label, voice_bot_step};
+use super::{AGENT_REQUEST, is_conditional, jump_label, voice_bot_step};
 use crate::yaml::parse_diagnostics::{ParseDiagnostics, QuotedInput};
 
 /// The steps that can follow an IVR step.
@@ -17,16 +17,30 @@ struct IvrStepSuccessors {
     can_exit: bool,
 }
 
-/// Reports undefined and duplicate labels, unreachable steps and infinite loops.
-pub(super) fn check(steps: &[FlowStep], lines: &[u32], diagnostics: &mut ParseDiagnostics<'_>) {
+/// Reports undefined and duplicate labels, unreachable steps and infinite loops. `agent_jump` has
+/// the label to which the flow's `agent-request` jumps, and its line.
+pub(super) fn check(
+    steps: &[FlowStep],
+    lines: &[u32],
+    agent_jump: Option<(&str, u32)>,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) {
     let errors = diagnostics.errors.len();
     let labels = index_labels(steps, lines, diagnostics);
-    for (step, (index, line)) in steps.iter().zip(lines.iter().enumerate()) {
-        for label in jump_labels(step).into_iter().filter(|label| !labels.contains_key(label)) {
+    let mut check_label = |label: &str, line: u32, path: &str| {
+        if !labels.contains_key(label) {
             let known = labels.keys().copied().collect::<Vec<_>>().join(", ");
             let message = format_args!("no step has the label {}", QuotedInput(label)).to_string();
-            diagnostics.report(*line, &format!("steps[{index}]"), message, known);
+            diagnostics.report(line, path, message, known);
         }
+    };
+    for (step, (index, line)) in steps.iter().zip(lines.iter().enumerate()) {
+        for label in jump_labels(step) {
+            check_label(label, *line, &format!("steps[{index}]"));
+        }
+    }
+    if let Some((label, line)) = agent_jump {
+        check_label(label, line, AGENT_REQUEST);
     }
     if diagnostics.errors.len() > errors {
         return;
@@ -36,7 +50,8 @@ pub(super) fn check(steps: &[FlowStep], lines: &[u32], diagnostics: &mut ParseDi
         .enumerate()
         .map(|(index, step)| successors_of(index, step, steps.len(), &labels))
         .collect();
-    let reachable = reachable_steps(&successors);
+    let agent_step = agent_jump.and_then(|(label, _)| labels.get(label).copied());
+    let reachable = reachable_steps(&successors, agent_step);
     if let Some(index) = (0..steps.len()).find(|index| !reachable[*index]) {
         let allowed = "a step that follows on from the previous step or is the target of a jump";
         return diagnostics.report(
@@ -181,10 +196,10 @@ fn leaves_flow(act: &Action) -> bool {
     )
 }
 
-/// Returns for each step whether it is reachable from the first step.
-fn reachable_steps(successors: &[IvrStepSuccessors]) -> Vec<bool> {
+/// Returns for each step whether it is reachable from the first step or from `agent_step`.
+fn reachable_steps(successors: &[IvrStepSuccessors], agent_step: Option<usize>) -> Vec<bool> {
     let mut reachable = vec![false; successors.len()];
-    let mut next = vec![0];
+    let mut next: Vec<usize> = [0].into_iter().chain(agent_step).collect();
     while let Some(index) = next.pop() {
         if !std::mem::replace(&mut reachable[index], true) {
             next.extend(&successors[index].steps);

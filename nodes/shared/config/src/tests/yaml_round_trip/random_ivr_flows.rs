@@ -45,7 +45,8 @@ impl RandomConfigGenerator {
             kind: Some(ActionKind::Act(self.exit_step_action())),
             ..FlowStep::default()
         });
-        Flow { name: self.name(), steps, ..Flow::default() }
+        let agent_request = self.0.bool().then(|| self.exit_step_action());
+        Flow { name: self.name(), steps, agent_request }
     }
 
     fn exit_step_action(&mut self) -> Action {
@@ -161,7 +162,8 @@ impl RandomConfigGenerator {
             ..Question::default()
         };
         let is_spoken = self.0.bool();
-        match self.0.u8(0..4) {
+        match self.0.u8(0..5) {
+            4 => self.slot_step(question),
             3 => Question { intents: self.intents(), ..question },
             0 => Question {
                 keep: self.name(),
@@ -191,6 +193,24 @@ impl RandomConfigGenerator {
                 ..question
             },
         }
+    }
+
+    fn slot_step(&mut self, question: Question) -> Question {
+        let mut question = Question {
+            keep: self.name(),
+            slot_type: self.0.i32(1..=5),
+            keypad_prompt: self.maybe_name(),
+            ..question
+        };
+        if question.slot_type() == SlotType::Date {
+            question.dates = self.0.i32(0..=2);
+        } else if question.slot_type() == SlotType::Choice {
+            let choice = |value: &str| SlotChoice { value: value.into(), ..SlotChoice::default() };
+            let (synonyms, confirm_prompt) = (vec!["007".to_owned()], self.maybe_name());
+            let detailed = SlotChoice { synonyms, confirm_prompt, ..choice("null") };
+            question.choices = vec![choice("true"), choice("a: b"), detailed];
+        }
+        question
     }
 
     fn intents(&mut self) -> Vec<SpeechIntent> {

@@ -37,8 +37,11 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         |message: &str| row("otherwise", &format!("{message}.otherwise"), action(&FLOW_ACTIONS));
     page.kind(
         kind,
-        &[row("steps", "Flow.steps", list(section("flow-step", "step"), limits::STEPS_MAX))
-            .required()],
+        &[
+            row("steps", "Flow.steps", list(section("flow-step", "step"), limits::STEPS_MAX))
+                .required(),
+            row("agent-request", "Flow.agent_request", action(&FLOW_ACTIONS)),
+        ],
     );
     page.section(
         "### Flow step",
@@ -72,6 +75,8 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         extra: Some("speech-intent"),
     };
     let intent = intent.worded("[action](#actions) with [intent settings](#speech-intent)");
+    let slot_choice = either([TextFormat::Label.into(), section("slot-choice", "choice")])
+        .worded("value or [choice](#slot-choice)");
     page.nested(
         "Ask step",
         "Question",
@@ -89,6 +94,9 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             ),
             integer("extensions", "Question.extensions", &limits::EXTENSION_DIGITS),
             row("keep", "Question.keep", name()),
+            choice("type", "Question.slot_type"),
+            choice("dates", "Question.dates"),
+            row("choices", "Question.choices", list(slot_choice, limits::SLOT_CHOICES_MAX)),
             row(
                 "digits",
                 "Question.digits_max",
@@ -109,6 +117,8 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
                 ),
             ),
             row("speech", "Question.speech", Boolean).with_default("false"),
+            row("always-confirm", "Question.always_confirm", Boolean).with_default("false"),
+            row("keypad-prompt", "Question.keypad_prompt", Reference("Prompt")),
             duration("wait", "Question.wait_seconds", &limits::ASK_SECONDS),
             integer("tries", "Question.tries", &limits::TRIES),
             otherwise("Question"),
@@ -122,6 +132,16 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("phrases", "SpeechIntent.phrases", phrases),
             row("confirm-prompt", "SpeechIntent.confirm_prompt", Reference("Prompt")),
             row("always-confirm", "SpeechIntent.always_confirm", Boolean).with_default("false"),
+        ],
+    );
+    let synonyms = one_or_more(TextFormat::Label.into(), limits::SYNONYMS_MAX);
+    page.nested(
+        "Slot choice",
+        "SlotChoice",
+        &[
+            row("value", "SlotChoice.value", TextFormat::Label.into()).required(),
+            row("synonyms", "SlotChoice.synonyms", synonyms),
+            row("confirm-prompt", "SlotChoice.confirm_prompt", Reference("Prompt")),
         ],
     );
     page.nested(
