@@ -55,7 +55,15 @@ impl Grammar for TimeGrammar {
             // "In ten minutes" depends on the current time, which is not known here.
             [In, Number(_), OClock | Minutes, rest @ ..] => Some((Phrase::Unusable, rest)),
             [Day(_) | Weekday(_), rest @ ..] => Some((Phrase::Unrelated, rest)),
-            _ => time_of_day(tokens, language),
+            _ => match time_of_day(tokens, language)? {
+                // "4.30" is a time here, unless it is the date in "am 2.11. um 16 Uhr".
+                (Phrase::Bare(fields), rest)
+                    if tokens.len() - rest.len() > 1 && !skip(rest, Pause).starts_with(&[At]) =>
+                {
+                    Some((Phrase::Explicit(fields), rest))
+                }
+                parsed => Some(parsed),
+            },
         }
     }
 

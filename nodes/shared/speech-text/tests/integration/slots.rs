@@ -1,5 +1,6 @@
 //! Tests the slot parsers on labelled answers, on generated answers and on random text.
 
+mod held_out;
 mod spelling;
 
 use jiff::{ToSpan, civil::date};
