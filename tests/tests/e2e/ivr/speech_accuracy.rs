@@ -5,6 +5,8 @@
 //! A recording proxy stands between the cluster and Whisper. The prompts and each queue's music are
 //! tones, so the caller hears where the call is. Each caller has one attempt.
 
+mod delay;
+
 use std::{
     fs,
     io::{BufRead as _, BufReader},
@@ -63,12 +65,8 @@ const MENU: [(&str, &str); 5] = [
 const QUESTION: &str = "how-can-we-help";
 /// The queue of the callers who are not understood.
 const OPERATOR: &str = "operator";
-/// The pause that ends an utterance in the gateway. The longer pause after a single short word
-/// counts as added delay.
-const ENDPOINTING: Duration = Duration::from_millis(700);
-/// The pause after which the gateway stops waiting for the rest of an answer that matched nothing.
-const INCOMPLETE_TIMEOUT: Duration = Duration::from_secs(2);
-const PACKET: Duration = Duration::from_millis(20);
+/// A prompt is audible in this many packets in a row, and a note of the waiting tone in fewer.
+const PROMPT_PACKETS_MIN: usize = 5;
 /// The mean amplitude above which a packet is not silent.
 const AUDIBLE_LEVEL: u32 = 50;
 
@@ -80,8 +78,6 @@ struct CallResult {
     /// The queue's name, or the question's if it was repeated.
     destination: String,
     confirmations: usize,
-    /// The time from the end of the speech to the first audio of the response.
-    response_time: Duration,
 }
 
 #[derive(Default)]
@@ -92,7 +88,6 @@ struct Totals {
     words: usize,
     word_errors_in_calls: usize,
     word_errors_in_files: usize,
-    added_delays: Vec<Duration>,
 }
 
 #[test]
@@ -106,7 +101,7 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
         let _ = exchanges.send(exchange);
         let response = request.forward(whisper_address);
         let text = response.as_ref().map(transcript).unwrap_or_default();
-        let _ = finished.send((text, request.received.elapsed()));
+        let _ = finished.send(text);
         response.map_or(SttReply::Status(500), SttReply::Json)
     });
     let prompts = prompts();
@@ -119,11 +114,11 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
             anyhow::bail!("synthesise.py printed an unexpected line: {line}");
         };
         let wav = fs::read(file)?;
-        let CallResult { destination, confirmations, response_time } =
+        let CallResult { destination, confirmations } =
             call(&caller, cluster.sip(1), &prompts, &parse_wav(&wav)?.1, expected)?;
         // The last request holds the whole answer. A slow engine may still be working on it.
         let exchange = exchanged.try_iter().last().and_then(|exchange| exchange.recv().ok());
-        let in_call = exchange.as_ref().map_or("", |(text, _)| text.as_str());
+        let in_call = exchange.as_deref().unwrap_or_default();
         // The file goes to the engine with the same language and hints as the calls' audio.
         let template = proxy.find_request(|_| true).context("no call has reached the engine")?;
         let in_file = transcript(&template.with_audio(&wav)?.forward(whisper_address)?);
@@ -139,12 +134,6 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
         totals.words += words(sentence).len();
         totals.word_errors_in_calls += word_errors(sentence, in_call);
         totals.word_errors_in_files += word_errors(sentence, &in_file);
-        // A call that stopped waiting for the engine has no added delay.
-        let engine_time = exchange.map(|(_, time)| time).filter(|time| *time <= response_time);
-        let is_unmatched = !is_routed && confirmations == 0;
-        let pause_min = if is_unmatched { INCOMPLETE_TIMEOUT } else { Duration::ZERO };
-        let added = |time| response_time.saturating_sub(pause_min.max(ENDPOINTING + time));
-        totals.added_delays.extend(engine_time.map(added));
     }
     totals.check(utterances.lines().count())
 }
@@ -158,29 +147,19 @@ fn word_errors_count_substitutions_insertions_and_deletions() {
 
 impl Totals {
     /// Prints the results and compares them with the targets.
-    fn check(mut self, calls: usize) -> anyhow::Result<()> {
-        self.added_delays.sort();
-        let delay =
-            |percent: usize| self.added_delays[(self.added_delays.len() - 1) * percent / 100];
+    fn check(self, calls: usize) -> anyhow::Result<()> {
         let rate = |errors: usize| 100.0 * errors as f64 / self.words as f64;
         let (in_calls, in_files) =
             (rate(self.word_errors_in_calls), rate(self.word_errors_in_files));
         eprintln!(
             "Of {calls} calls, {} reached the right queue ({} after a confirmation), and {} a wrong \
              one without confirmation.\nWord error rate in {} words: {in_calls:.1}% in calls, \
-             {in_files:.1}% in files.\nAdded delay: median {:?}, 95th percentile {:?}, maximum {:?}.",
-            self.right,
-            self.right_after_confirmation,
-            self.wrong_without_confirmation,
-            self.words,
-            delay(50),
-            delay(95),
-            delay(100),
+             {in_files:.1}% in files.",
+            self.right, self.right_after_confirmation, self.wrong_without_confirmation, self.words,
         );
         ensure!(self.right * 100 >= calls * 90, "fewer than 90% reached the right queue");
         ensure!(self.wrong_without_confirmation * 100 <= calls * 2, "more than 2% were misrouted");
         ensure!(in_calls <= in_files + 1.0, "the audio path adds more than a point of word error");
-        ensure!(delay(95) <= Duration::from_millis(300), "the added delay exceeds 300 ms");
         Ok(())
     }
 }
@@ -213,40 +192,42 @@ fn call(
     expected: &str,
 ) -> anyhow::Result<CallResult> {
     let audio = encode_mu_law(samples);
-    let silent_packets = samples.chunks(160).rev().take_while(|packet| !is_audible(packet)).count();
     let (id, _) = caller.call(gateway, "5000")?;
     caller.wait_for_tone("the question", prompts[0].hz.into())?;
     caller.rtp.say(&audio);
-    let ((), sent) = poll(|| (!caller.rtp.is_speaking()).then_some(()))?;
+    poll(|| (!caller.rtp.is_speaking()).then_some(()))?;
     caller.rtp.clear();
-    let (mut prompt, responded) = next_prompt(caller, prompts)?;
+    let mut prompt = next_prompt(caller, prompts)?;
     let mut confirmations = 0;
     while let Some(offered) = prompt.name.strip_prefix("confirm-") {
         confirmations += 1;
         caller.wait_for_tone_end("the request for confirmation", prompt.hz.into())?;
         caller.rtp.clear();
         caller.send_dtmf(&id, if offered == expected { "1" } else { "2" })?;
-        (prompt, _) = next_prompt(caller, prompts)?;
+        prompt = next_prompt(caller, prompts)?;
     }
     caller.phone.hang_up(&id);
-    let response_time = responded - sent + PACKET * silent_packets as u32;
-    Ok(CallResult { destination: prompt.name.clone(), confirmations, response_time })
+    Ok(CallResult { destination: prompt.name.clone(), confirmations })
 }
 
-/// Returns the next prompt that the caller hears, and when it began.
+/// Returns the next prompt that the caller hears.
 fn next_prompt<'a>(
     caller: &TestCaller,
     prompts: &'a [TonePrompt],
-) -> anyhow::Result<(&'a TonePrompt, Instant)> {
-    let audible = || -> Vec<i16> {
-        let packets = caller.rtp.received().into_iter().map(|it| decode_mu_law(&it.payload));
-        packets.filter(|packet| packet.len() == 160 && is_audible(packet)).flatten().collect()
-    };
-    let ((), began) = poll(|| (!audible().is_empty()).then_some(()))?;
-    let (samples, _) = poll(|| Some(audible()).filter(|samples| samples.len() >= 800))?;
+) -> anyhow::Result<&'a TonePrompt> {
+    let samples = poll(|| prompt_packets(caller))?.0[..PROMPT_PACKETS_MIN].concat();
     let level = |prompt: &TonePrompt| test_tones::amplitude(&samples, prompt.hz.into());
     let prompt = prompts.iter().max_by(|a, b| level(a).total_cmp(&level(b)));
-    Ok((prompt.filter(|prompt| level(prompt) > 600.0).context("the caller hears no tone")?, began))
+    prompt.filter(|prompt| level(prompt) > 600.0).context("the caller hears no tone")
+}
+
+/// Returns the audio of each received packet from the beginning of a prompt on, if one has begun.
+fn prompt_packets(caller: &TestCaller) -> Option<Vec<Vec<i16>>> {
+    let packets = caller.rtp.received().into_iter().map(|it| decode_mu_law(&it.payload));
+    let mut packets: Vec<_> = packets.filter(|packet| packet.len() == 160).collect();
+    let mut runs = packets.windows(PROMPT_PACKETS_MIN);
+    let start = runs.position(|run| run.iter().all(|packet| is_audible(packet)))?;
+    Some(packets.split_off(start))
 }
 
 /// Polls more often than `wait_for`, and also returns the time of the successful attempt.

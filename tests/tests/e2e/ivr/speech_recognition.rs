@@ -44,11 +44,12 @@ const DOCUMENTED: &str = "documented";
 
 type Case = fn(&SpeechCall<'_>) -> anyhow::Result<()>;
 
-const CASES: [(&str, Case); 10] = [
+const CASES: [(&str, Case); 11] = [
     (DOCUMENTED, speech_interrupts_the_prompt_and_routes_the_call),
     ("keypad", key_works_while_the_caller_speaks),
     ("negated", negated_match_is_confirmed_by_speech),
     ("dead", failed_engine_leads_to_otherwise_without_keys),
+    ("flaky", one_failure_of_the_engine_goes_unnoticed),
     ("slow", question_is_repeated_and_keys_work),
     ("limited", question_is_repeated_and_keys_work),
     ("oversized", question_is_repeated_and_keys_work),
@@ -100,9 +101,9 @@ fn callers_are_routed_by_speech_despite_faults() -> anyhow::Result<()> {
     ensure!(failures.is_empty(), "{failures:#?}");
     let queued =
         ["billing", "support"].map(|queue| cluster.queued_callers(queue).ok().map(|all| all.len()));
-    ensure!(queued == [Some(8), Some(2)], "{queued:?}");
+    ensure!(queued == [Some(9), Some(2)], "{queued:?}");
     let (_, metrics) = http_client::get(cluster.http_address("g1")?, "/metrics", DEFAULT_TIMEOUT)?;
-    for (outcome, count) in [("match", 2), ("uncertain", 2), ("no-speech", 1), ("engine-failed", 4)]
+    for (outcome, count) in [("match", 3), ("uncertain", 2), ("no-speech", 1), ("engine-failed", 4)]
     {
         let line =
             format!("cordboard_gateway_speech_recognitions_total{{outcome=\"{outcome}\"}} {count}");
@@ -152,6 +153,11 @@ fn negated_match_is_confirmed_by_speech(call: &SpeechCall<'_>) -> anyhow::Result
 fn failed_engine_leads_to_otherwise_without_keys(call: &SpeechCall<'_>) -> anyhow::Result<()> {
     call.caller.rtp.say(&synthesise(SENTENCE)?);
     call.hears("the support queue", SUPPORT_HZ)
+}
+
+fn one_failure_of_the_engine_goes_unnoticed(call: &SpeechCall<'_>) -> anyhow::Result<()> {
+    call.caller.rtp.say(&synthesise(SENTENCE)?);
+    call.hears("the billing queue", BILLING_HZ)
 }
 
 fn question_is_repeated_and_keys_work(call: &SpeechCall<'_>) -> anyhow::Result<()> {
@@ -247,6 +253,7 @@ fn reply(request: &SttRequest, released: &ReleasedReplies) -> SttReply {
         None => SttReply::text("Yes."),
         Some("negated") => SttReply::text("It is not about my invoice."),
         Some("dead") => SttReply::Disconnect,
+        Some("flaky") if released.release("flaky") => SttReply::Status(500),
         Some("slow") => SttReply::Hang,
         Some("limited") => SttReply::Status(429),
         Some("oversized") => SttReply::Oversized("support ".to_owned()),
@@ -259,8 +266,9 @@ fn reply(request: &SttRequest, released: &ReleasedReplies) -> SttReply {
 }
 
 impl ReleasedReplies {
-    fn release(&self, case: &'static str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(case);
+    /// Returns true if the reply had not been released yet.
+    fn release(&self, case: &'static str) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(case)
     }
 
     fn wait(&self, case: &str) -> anyhow::Result<()> {
