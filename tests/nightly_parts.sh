@@ -19,6 +19,7 @@ CAMPAIGN_TESTS='test(/^(campaigns|sms)::/)'
 HISTORY_TESTS='test(/^history::/)'
 RECORDING_TESTS='test(/^recording::/)'
 SPEECH_ACCURACY='test(/^ivr::speech_accuracy::/)'
+RECORDED_DIGITS='test(/^ivr::recorded_digits::/)'
 
 # earlier_release COMMIT: builds that release without its slow link-time optimisation, and prints the path of its server binary.
 earlier_release() {
@@ -86,7 +87,8 @@ part_upgrade_from_13() { upgrade_from "$VERSION_13"; }
 part_upgrade_from_14() { upgrade_from "$PREVIOUS"; }
 
 part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }
-part_speech_accuracy() { slow_tests "binary(e2e) and $SPEECH_ACCURACY"; }
+# The recordings of human speakers are not in the repository, so their test runs only if DIGIT_RECORDINGS names them.
+part_speech_accuracy() { slow_tests "binary(e2e) and ($SPEECH_ACCURACY${DIGIT_RECORDINGS:+ or $RECORDED_DIGITS})"; }
 
 part_recording_tests() {
     CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
@@ -104,7 +106,7 @@ part_other_slow_tests() {
     CORDBOARD_VERSION_13=$(earlier_release "$VERSION_13")
     CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
     export CORDBOARD_VERSION_13 CORDBOARD_PREVIOUS
-    slow_tests "binary(e2e) and not ($CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $SPEECH_ACCURACY)"
+    slow_tests "binary(e2e) and not ($CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $SPEECH_ACCURACY or $RECORDED_DIGITS)"
 }
 
 part_fuzz() { make fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-300}"; }

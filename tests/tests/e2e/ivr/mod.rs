@@ -3,6 +3,8 @@
 mod demo_booking;
 pub(crate) mod flow_drafts;
 mod ivr_flows;
+mod prompt_voices;
+mod recorded_digits;
 mod secret_dtmf_digits;
 mod slots_guide;
 mod speech_accuracy;
