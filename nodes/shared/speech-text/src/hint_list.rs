@@ -31,10 +31,15 @@ pub(crate) enum Echo {
 /// answer.
 pub fn hints(grammar: &SpeechGrammar) -> String {
     match select(grammar).as_slice() {
-        [] if grammar.digits_max == 1 => DIGIT_HINTS.join(". ") + ".",
+        _ if expects_one_digit(grammar) => digit_hints(grammar).join(". ") + ".",
         [] => String::new(),
         hints => hints.join(", ") + ".",
     }
+}
+
+/// Returns true if the answer is a single digit, such as a satisfaction score.
+pub fn expects_one_digit(grammar: &SpeechGrammar) -> bool {
+    grammar.digits_max == 1 && grammar.intents.is_empty() && grammar.offered_answer.is_empty()
 }
 
 /// Compares an utterance with the hints that the engine was given.
@@ -44,8 +49,9 @@ pub(crate) fn detect_echo(grammar: &SpeechGrammar, utterance: &[Word]) -> Echo {
         .map(|hint| words(hint, language).map(|word| word.text).collect())
         .collect();
     let said: Vec<String> = utterance.iter().map(|word| word.text.clone()).collect();
-    if hints.is_empty() && grammar.digits_max == 1 && said.len() > 1 {
-        let is_echo = DIGIT_HINTS.windows(said.len()).any(|digits| said == digits);
+    if expects_one_digit(grammar) {
+        let hints: Vec<String> = digit_hints(grammar).into_iter().map(str::to_lowercase).collect();
+        let is_echo = said.len() > 1 && hints.windows(said.len()).any(|hints| hints == said);
         return if is_echo { Echo::Certain } else { Echo::Unlikely };
     }
     // Russian "да нет" means no. An echo would have the comma that separates the hints.
@@ -71,6 +77,20 @@ pub(crate) fn detect_echo(grammar: &SpeechGrammar, utterance: &[Word]) -> Echo {
         2 if hints.len() > 2 => Echo::Possible,
         _ => Echo::Certain,
     }
+}
+
+/// Returns the digits, after the commands. Without those, the engine would turn a command into a
+/// digit too.
+fn digit_hints(grammar: &SpeechGrammar) -> Vec<&'static str> {
+    let commands: &[&str] = match Language::from_code(&grammar.language) {
+        _ if !grammar.accepts_commands => &[],
+        Language::English => &["Agent", "Repeat"],
+        Language::German => &["Mitarbeiter", "Wiederholen"],
+        Language::Russian => &["Оператор", "Повторите"],
+        Language::French => &["Conseiller", "Répétez"],
+        Language::Other => &[],
+    };
+    [commands, &DIGIT_HINTS].concat()
 }
 
 /// Returns the hints in the grammar's order. Each has at least one word.

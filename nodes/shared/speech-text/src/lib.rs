@@ -30,7 +30,7 @@ mod tokenizer;
 mod yes_no;
 
 pub use hallucinations::is_hallucination;
-pub use hint_list::hints;
+pub use hint_list::{expects_one_digit, hints};
 pub use recognition::{Heard, interpret, interpret_heard};
 pub use redaction::{KeptNumbers, REDACTED, Utterance, redact, redact_digits};
 pub use search::{Hyphen, QueryError, SearchQuery, Spelling, contains_phrase, index_terms};

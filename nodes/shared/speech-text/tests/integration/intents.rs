@@ -208,6 +208,10 @@ fn one_digit_gets_all_digits_as_hints() {
     assert_eq!(hints(&grammar), "7. 2. 9. 4. 0. 5. 8. 1. 6. 3.");
     check(&grammar, "7: 7.\nsilence: 7. 2. 9. 4. 0. 5. 8. 1. 6. 3. | 7. 2. | 5. 8. 1.");
     assert_eq!(hints(&digits_grammar("en", 4, 6)), "");
+
+    let grammar = SpeechGrammar { accepts_commands: true, ..grammar };
+    assert!(hints(&grammar).starts_with("Agent. Repeat. 7. 2."));
+    check(&grammar, "!agent: Agent.\nsilence: Agent. Repeat. 7. 2. | Agent. Repeat.");
 }
 
 #[test]
