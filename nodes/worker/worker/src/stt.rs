@@ -86,13 +86,13 @@ pub(crate) struct SttRequest<'a> {
 }
 
 /// What an engine heard. It is personal data.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct SttText {
     pub(crate) text: String,
     /// The same text with timestamps, in order. It is empty if the engine gives no timestamps.
     pub(crate) segments: Vec<SttSegment>,
-    /// True if the engine has reported a low confidence in the text.
-    pub(crate) is_doubtful: bool,
+    /// The mean log probability of the text's tokens, if the engine reports it.
+    pub(crate) log_probability: Option<f64>,
 }
 
 /// A part of a transcript. Its times lie within the request's audio.

@@ -28,7 +28,8 @@ impl SttEngine {
         })?;
         // Matching a large grammar takes too long for a thread that serves other live tasks.
         let matching = move || {
-            let heard = speech_text::Heard { text: &heard.text, is_doubtful: heard.is_doubtful };
+            let heard =
+                speech_text::Heard { text: &heard.text, is_doubtful: heard.is_doubtful(&grammar) };
             (speech_text::interpret_heard(&grammar, heard), grammar)
         };
         let matched = tokio::task::spawn_blocking(matching).await;

@@ -1,5 +1,6 @@
 //! Parses the `json` and `verbose_json` responses of STT engines.
 
+use proto::v1::SpeechGrammar;
 use serde_json::Value;
 
 use super::{SttError, SttSegment, SttText};
@@ -10,8 +11,22 @@ const NO_SPEECH_THRESHOLD: f64 = 0.8;
 /// A text is doubtful if the mean log probability of its tokens is lower. Whisper itself takes this
 /// value as a failed decoding.
 const LOG_PROBABILITY_MIN: f64 = -1.0;
+/// The same limit for a single digit. With the digits as hints, Whisper turns any sound into a digit,
+/// but is much surer of a real one.
+const DIGIT_LOG_PROBABILITY_MIN: f64 = -0.35;
 /// Maximum number of characters quoted from an error response.
 const ERROR_CHARS_MAX: usize = 200;
+
+impl SttText {
+    /// Returns true if the engine has too little confidence in this answer to a question.
+    pub(super) fn is_doubtful(&self, grammar: &SpeechGrammar) -> bool {
+        let minimum = match speech_text::expects_one_digit(grammar) {
+            true => DIGIT_LOG_PROBABILITY_MIN,
+            false => LOG_PROBABILITY_MIN,
+        };
+        self.log_probability.is_some_and(|log_probability| log_probability < minimum)
+    }
+}
 
 /// Parses the transcript of `duration_ms` of audio, without the segments that are not speech.
 pub(super) fn parse_json(body: &[u8], duration_ms: u64) -> Result<SttText, SttError> {
@@ -35,7 +50,7 @@ pub(super) fn parse_json(body: &[u8], duration_ms: u64) -> Result<SttText, SttEr
         .filter(|(_, text)| !text.is_empty())
         .collect();
     let text = spoken.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(" ");
-    let is_doubtful = is_doubtful(spoken.iter().flat_map(|(parts, _)| parts.iter()));
+    let log_probability = log_probability(spoken.iter().flat_map(|(parts, _)| parts.iter()));
 
     let mut earliest_ms = 0;
     let segments = spoken.into_iter().map(|(parts, text)| {
@@ -47,7 +62,7 @@ pub(super) fn parse_json(body: &[u8], duration_ms: u64) -> Result<SttText, SttEr
         Some(SttSegment { start_ms, end_ms, text })
     });
     let segments = segments.collect::<Option<_>>().unwrap_or_default();
-    Ok(SttText { text, segments, is_doubtful })
+    Ok(SttText { text, segments, log_probability })
 }
 
 /// Extracts the message from an error response, which is JSON or plain text.
@@ -81,13 +96,15 @@ fn is_split_word(segment: &str, next: &str) -> bool {
     !(last.is_whitespace() || first.is_whitespace() || is_new_sentence || has_no_spaces)
 }
 
-/// Compares the segments' `avg_logprob`, weighted by their length, with the threshold.
-fn is_doubtful<'a>(segments: impl Iterator<Item = &'a Value>) -> bool {
-    let margin = |segment: &Value| {
-        let log_probability = segment["avg_logprob"].as_f64()?;
-        Some((log_probability - LOG_PROBABILITY_MIN) * text_of(segment).len() as f64)
-    };
-    segments.filter_map(margin).sum::<f64>() < 0.0
+/// Returns the mean of the segments' `avg_logprob`, weighted by their length.
+fn log_probability<'a>(segments: impl Iterator<Item = &'a Value>) -> Option<f64> {
+    let (mut sum, mut bytes) = (0.0, 0.0);
+    for segment in segments {
+        let length = text_of(segment).len() as f64;
+        sum += segment["avg_logprob"].as_f64()? * length;
+        bytes += length;
+    }
+    (bytes > 0.0).then(|| sum / bytes)
 }
 
 fn is_speech(segment: &Value) -> bool {
@@ -141,14 +158,20 @@ mod tests {
 
     #[test]
     fn low_log_probability_makes_the_text_doubtful() {
-        for (long, short, expected) in
-            [(json!(-0.3), -2.0, false), (json!(-1.6), -0.1, true), (json!(null), -0.1, false)]
-        {
+        let digit = SpeechGrammar { digits_max: 1, ..SpeechGrammar::default() };
+        for (long, short, expected) in [
+            (json!(-0.1), -2.0, [false, false]),
+            (json!(-0.5), -0.1, [false, true]),
+            (json!(-1.6), -0.1, [true, true]),
+            (json!(null), -2.0, [false, false]),
+        ] {
             let body = json!({ "text": "", "segments": [
                 { "text": " I have a question about my bill.", "avg_logprob": long },
                 { "text": " Hm.", "avg_logprob": short },
             ] });
-            assert_eq!(parse(&body).map(|heard| heard.is_doubtful), Ok(expected), "{long}");
+            let heard = parse(&body).expect("the response is valid");
+            let doubts = [heard.is_doubtful(&SpeechGrammar::default()), heard.is_doubtful(&digit)];
+            assert_eq!(doubts, expected, "{long}");
         }
     }
 

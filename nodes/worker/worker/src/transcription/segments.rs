@@ -124,7 +124,7 @@ mod tests {
             text: text.into(),
         };
         let segments = parts.iter().map(part).collect();
-        let heard = SttText { text: "text".into(), segments, is_doubtful: false };
+        let heard = SttText { text: "text".into(), segments, log_probability: None };
         let segments = assign(heard, &[&turn(10_000..12_000), &turn(50_000..54_000)]);
         let describe =
             |it: TranscriptSegment| format!("{}+{} {}", it.offset_ms, it.duration_ms, it.text);
