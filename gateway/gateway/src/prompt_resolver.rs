@@ -213,6 +213,23 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn text_is_spelled_without_text_to_speech() {
+        let update = proto::v1::DirectoryView { secret: vec![0; 32], ..Default::default() };
+        let view = ClusterConfigView::updated(None, update);
+        let view = view.unwrap().expect("the first update is applied");
+        let prompts = resolver(60);
+        let clips = prompts.resolve_parts(&view, 1, "en", &["=text:Ann".to_owned()]);
+        assert_eq!(clips, ["text/en/Ann"]);
+        let spelled = async {
+            while !prompts.media.has_prompt("text/en/Ann") {
+                tokio::task::yield_now().await;
+            }
+        };
+        let limit = std::time::Duration::from_secs(30);
+        tokio::time::timeout(limit, spelled).await.expect("the audio is cached");
+    }
+
+    #[tokio::test]
     async fn oversized_voicemail_is_not_cached_as_silence() {
         let prompts = resolver(1);
         assert!(

@@ -96,6 +96,10 @@ fn digit_hints(grammar: &SpeechGrammar) -> Vec<&'static str> {
 /// Returns the hints in the grammar's order. Each has at least one word.
 fn select(grammar: &SpeechGrammar) -> Vec<&str> {
     let language = Language::from_code(&grammar.language);
+    // Most replies to a confirmation are yes or no, which other hints would make the engine miss.
+    if !grammar.offered_answer.is_empty() {
+        return [Answer::Yes, Answer::No].into_iter().filter_map(|it| it.word(language)).collect();
+    }
     let mut selected: Vec<(usize, &str)> = Vec::new();
     let mut free_bytes = MAX_HINT_BYTES;
     for rank in 0..MAX_HINTS_PER_INTENT {

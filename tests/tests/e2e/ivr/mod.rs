@@ -8,5 +8,6 @@ mod recorded_digits;
 mod secret_dtmf_digits;
 mod slots_guide;
 mod speech_accuracy;
+mod speech_dialogue;
 mod speech_recognition;
 mod voice_bots;

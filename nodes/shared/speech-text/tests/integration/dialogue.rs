@@ -36,6 +36,7 @@ fn confirmation_of_an_intent_accepts_a_correction() {
          !repeat: Sorry?
          -: What is the weather like? | I am not sure",
     );
+    assert_eq!(speech_text::hints(&offering("billing", english())), "yes, no.");
     check(&offering("billing", german()), "cancel: Nein, ich möchte kündigen\nyes: Ja, genau");
     check(&offering("billing", russian()), "support: Нет, мне нужна поддержка\nno: Нет");
     let french = grammar("fr", &[("billing", &["facture"]), ("support", &["ne marche pas"])]);
