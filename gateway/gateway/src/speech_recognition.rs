@@ -127,7 +127,8 @@ impl SpeechRecognizer {
         let (number, grammar) = (order.number, order.grammar.unwrap_or_default());
         let tell_worker = |message| self.router.send(self.router.worker_of(key.call), message);
         let report = |result| tell_worker(SipWorkerMessage::SpeechReported { key, number, result });
-        let mut listener = UtteranceListener::wait_for_speech(audio, Pauses::new(&grammar)).await?;
+        let end_pause_ms = Pauses::new(&grammar).end_ms;
+        let mut listener = UtteranceListener::wait_for_speech(audio, end_pause_ms).await?;
         report(None);
 
         let send = |samples: &[i16]| {

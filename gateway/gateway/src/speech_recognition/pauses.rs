@@ -13,8 +13,7 @@ const END_MS: u64 = 700;
 const THINKING_MS: u64 = 1_200;
 /// The pause that ends a string of digits, a name or an address, which callers dictate in groups.
 const DICTATION_MS: u64 = 1_500;
-/// For this long after the pause that ends it, further speech continues an answer whose result has
-/// not been reported. An answer that matches nothing waits for all of this time.
+/// An open or dictated answer that matches nothing waits this much longer for its continuation.
 const CONTINUATION_MS: u64 = 1_300;
 /// Speech of at most this length may be only an opening word, such as "um" or "sorry".
 const OPENING_WORD_MS_MAX: u64 = 400;
@@ -28,8 +27,8 @@ pub(super) struct Pauses {
     pub(super) early_ms: u64,
     /// The answer has probably ended, so a request always starts.
     pub(super) end_ms: u64,
-    /// Further speech is ignored.
-    pub(super) listening_ms: u64,
+    /// Even an answer that matches nothing has ended.
+    incomplete_ms: u64,
     /// The waiting tone starts.
     pub(super) late_ms: u64,
 }
@@ -49,7 +48,7 @@ impl Pauses {
         Self {
             early_ms: if is_dictated { end_ms / 2 } else { EARLY_MS },
             end_ms,
-            listening_ms: end_ms + if may_continue { CONTINUATION_MS } else { 0 },
+            incomplete_ms: end_ms + if may_continue { CONTINUATION_MS } else { 0 },
             late_ms: LATE_MS.max(end_ms + 500),
         }
     }
@@ -58,7 +57,7 @@ impl Pauses {
     pub(super) fn report_ms(self, result: &RecognitionResult, speech_ms: u64) -> u64 {
         let pause_ms = match (result.outcome(), result.intent.as_str()) {
             // The rest of the sentence must not be matched alone: "I don't want to ... cancel".
-            (RecognitionOutcome::NoMatch, _) => self.listening_ms,
+            (RecognitionOutcome::NoMatch, _) => self.incomplete_ms,
             (RecognitionOutcome::Match, "yes") => END_MS,
             // A correction often follows a no.
             (RecognitionOutcome::Match, intent)
@@ -68,6 +67,6 @@ impl Pauses {
             }
             _ => self.end_ms.max(THINKING_MS),
         };
-        pause_ms.min(self.listening_ms)
+        pause_ms.min(self.incomplete_ms)
     }
 }

@@ -12,18 +12,17 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use super::pauses::Pauses;
-
 /// While packets arrive at least this often, their audio measures a pause, not the clock.
 const PACKET_WAIT_MIN: Duration = Duration::from_millis(100);
 /// The longest time for which [`UtteranceListener::receive`] waits, which is that of one packet.
 const TICK: Duration = Duration::from_millis(20);
 
-/// Listens to one utterance, including its pauses.
+/// Listens to one utterance, including its pauses, for up to [`UTTERANCE_MS_MAX`].
 pub(super) struct UtteranceListener {
     audio: mpsc::Receiver<TappedAudio>,
     endpointer: Endpointer,
-    pauses: Pauses,
+    /// After a shorter pause, the caller counts as still speaking.
+    end_pause_ms: u64,
     /// When the utterance is cut off, even if its audio arrives too slowly to fill the endpointer.
     cut_off: Instant,
     /// When the endpointer last got audio.
@@ -34,6 +33,7 @@ pub(super) struct UtteranceListener {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ListenerState {
     Listening,
+    /// The limit of an utterance was reached during a pause.
     Ended,
     /// The caller was still speaking at the limit of an utterance.
     Truncated,
@@ -43,16 +43,18 @@ impl UtteranceListener {
     /// Consumes audio until an utterance begins. Returns `None` if the audio channel closes first.
     pub(super) async fn wait_for_speech(
         mut audio: mpsc::Receiver<TappedAudio>,
-        pauses: Pauses,
+        end_pause_ms: u64,
     ) -> Option<Self> {
-        let mut endpointer = Endpointer::new(pauses.listening_ms);
+        // No pause ends the utterance, because a caller can add to it until its result is reported.
+        let mut endpointer = Endpointer::new(UTTERANCE_MS_MAX);
         while endpointer.state() == EndpointerState::Waiting {
             let piece = audio.recv().await?;
             endpointer.push(&piece.samples, piece.prompt_level);
         }
         let received = Instant::now();
         let cut_off = received + Duration::from_millis(UTTERANCE_MS_MAX);
-        Some(Self { audio, endpointer, pauses, cut_off, received, state: ListenerState::Listening })
+        let state = ListenerState::Listening;
+        Some(Self { audio, endpointer, end_pause_ms, cut_off, received, state })
     }
 
     /// Waits for the next packet, but at most for one tick. Returns `None` if the audio channel has
@@ -70,12 +72,10 @@ impl UtteranceListener {
             self.received = Instant::now();
         }
 
-        let pause_ms = self.pause_ms();
         let has_ended = matches!(self.endpointer.state(), EndpointerState::Ended { .. })
-            || (self.is_stalled() && pause_ms >= self.pauses.listening_ms)
             || Instant::now() >= self.cut_off;
         if has_ended {
-            let is_truncated = pause_ms < self.pauses.end_ms;
+            let is_truncated = self.pause_ms() < self.end_pause_ms;
             self.state = if is_truncated { ListenerState::Truncated } else { ListenerState::Ended };
         }
         Some(())

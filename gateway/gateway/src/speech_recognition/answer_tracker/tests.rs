@@ -95,7 +95,8 @@ async fn answer(grammar: &SpeechGrammar, phrases: &[Phrase], replies: &[Reply]) 
         receiver
     };
 
-    let listener = UtteranceListener::wait_for_speech(speak(phrases), Pauses::new(grammar)).await;
+    let listener =
+        UtteranceListener::wait_for_speech(speak(phrases), Pauses::new(grammar).end_ms).await;
     let mut listener = listener.expect("the caller speaks");
     let set_tone = |is_on: bool| log(if is_on { "tone" } else { "no tone" });
     let result =
@@ -216,8 +217,9 @@ async fn waiting_tone_plays_until_the_result_or_more_speech() {
     assert_eq!(course.events, ["1200: request 1200", "2400: tone", "5200: no tone"]);
 
     let course =
-        answer(&menu(), &[(3, 1_700), (5, 0)], &[(9_000, billing()), (0, billing())]).await;
-    assert_eq!(course.events[1..3], ["2400: tone", "2700: no tone"]);
+        answer(&menu(), &[(3, 3_000), (5, 0)], &[(9_000, billing()), (0, billing())]).await;
+    assert_eq!(course.events[1..3], ["2400: tone", "4000: no tone"]);
+    assert_eq!(course.kinds()[3..], ["cancel", "request"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -241,7 +243,7 @@ async fn trickle_of_audio_is_cut_off_and_a_closed_leg_has_no_result() {
             sender.send(packet).await.unwrap();
         }
     });
-    let listener = UtteranceListener::wait_for_speech(audio, Pauses::new(&menu())).await;
+    let listener = UtteranceListener::wait_for_speech(audio, 700).await;
     let (mut listener, started) = (listener.unwrap(), Instant::now());
     while !listener.has_paused(700) {
         listener.receive().await.unwrap();
