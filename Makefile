@@ -3,7 +3,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 DIR ?= dev
 SEED ?=
-# The speech-to-text engine of `make dev`: `whisper` or a URL.
+# The speech-to-text engine of `make dev`: a URL, or `whisper` for the local engine, which also speaks the prompts.
 STT ?=
 WHISPER_PORT ?= 8178
 CARGO ?= cargo
@@ -31,15 +31,19 @@ load-programs: ## Build the same, together with the benchmarks and the fault sui
 dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev] [STT=whisper|URL]
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
 ifeq ($(STT),whisper)
-	$(RUN_WHISPER) --prepare
-	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; CORDBOARD_STT_EMBEDDINGS_URL=$(WHISPER_URL) target/debug/cordboard dev --dir $(DIR) --demo --stt-url $(WHISPER_URL)
+	$(RUN_WHISPER) --prepare --env-file $(WHISPER_ENV)
+	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; env $$(cat $(WHISPER_ENV)) target/debug/cordboard dev --dir $(DIR) --demo --stt-url $(WHISPER_URL)
 else
 	target/debug/cordboard dev --dir $(DIR) --demo $(if $(STT),--stt-url '$(STT)')
 endif
 
 WHISPER_URL = http://127.0.0.1:$(WHISPER_PORT)
-RUN_WHISPER = nodes/whisper/run.sh --port $(WHISPER_PORT) $(if $(WHISPER_MODEL),--model '$(WHISPER_MODEL)')
-whisper: ## Install and run a local speech-to-text engine: make whisper [WHISPER_MODEL=openai/whisper-small] [WHISPER_PORT=8178]
+WHISPER_ENV = $(TARGET_DIR)/whisper-$(WHISPER_PORT).env
+WHISPER_MODELS = $(if $(WHISPER_MODEL),--model '$(WHISPER_MODEL)') $(if $(WHISPER_VOICES),--voices '$(WHISPER_VOICES)')
+RUN_WHISPER = nodes/whisper/run.sh --port $(WHISPER_PORT) $(WHISPER_MODELS)
+# A text-to-speech engine in the environment takes the place of the local voices.
+dev: RUN_WHISPER += $(if $(CORDBOARD_TTS_URL)$(CORDBOARD_TTS_COMMAND)$(CORDBOARD_SPEECH_URL)$(CORDBOARD_SPEECH_COMMAND),--voices=)
+whisper: ## Install and run the local speech engine, with speech-to-text and voices: make whisper [WHISPER_MODEL=openai/whisper-small] [WHISPER_VOICES=en_US-john-medium] [WHISPER_PORT=8178]
 	$(RUN_WHISPER)
 
 test: ## Run all lints and tests, including the end-to-end tests, and print the time of each step
@@ -155,9 +159,9 @@ screenshots: packages ## Retake the manual's screenshots: make screenshots [ONLY
 image: build ## Build an OCI image with cordboard and cordctl: target/image/cordboard.tar
 	$(IMAGE_BUILDER)
 
-whisper-image: ## Build an OCI image with the local speech-to-text engine: target/image/cordboard-whisper.tar [WHISPER_MODEL=openai/whisper-small]
+whisper-image: ## Build an OCI image with the local speech engine: target/image/cordboard-whisper.tar [WHISPER_MODEL=openai/whisper-small] [WHISPER_VOICES=en_US-john-medium]
 	@tests/packages.sh release
-	k8s/python.sh k8s/whisper_image.py --output '$(TARGET_DIR)/image' --model '$(WHISPER_MODEL)'
+	k8s/python.sh k8s/whisper_image.py --output '$(TARGET_DIR)/image' $(WHISPER_MODELS)
 
 package: build ## Build a Debian package with systemd units, man pages and completions in target/package (see docs/install.md)
 	nodes/programs/cordboard/package/build.sh

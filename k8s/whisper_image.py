@@ -1,4 +1,4 @@
-"""Implements `make whisper-image`: packs the local speech-to-text engine and its models into an OCI image archive.
+"""Implements `make whisper-image`: packs the local speech engine, its models and its voices into an OCI image archive.
 
 The image has Debian's Python, the packages in nodes/whisper/requirements.txt and their shared libraries, but no shell.
 The build needs no container daemon and no root.
@@ -31,10 +31,11 @@ SETTINGS = {
         "--host=0.0.0.0",
         f"--model={MODELS}/speech",
         f"--embeddings-model={MODELS}/embeddings",
+        f"--voices={MODELS}/voices",
         "--cache=/tmp",
     ],
     "ExposedPorts": {"8178/tcp": {}},
-    "Labels": {"org.opencontainers.image.title": "Cordboard's local speech-to-text engine"},
+    "Labels": {"org.opencontainers.image.title": "Cordboard's local speech engine"},
 }
 
 
@@ -114,9 +115,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--output", type=Path, required=True, help="folder for cordboard-whisper.tar")
     parser.add_argument("--model", default="", help="Whisper model on the Hugging Face Hub, or a folder with one")
+    parser.add_argument("--voices", default="", help="comma-separated Piper voices instead of the default ones")
     args = parser.parse_args()
+    model_flags = [f"--{name}={value}" for name, value in (("model", args.model), ("voices", args.voices)) if value]
     try:
-        archive = build(args.output.resolve(), [f"--model={args.model}"] if args.model else [])
+        archive = build(args.output.resolve(), model_flags)
     except (ReleaseError, OSError) as error:
         print(f"whisper-image: {error}", file=sys.stderr)
         return 1

@@ -39,8 +39,9 @@ check_python() {
     k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s
     # The Whisper runtime is not installed for these checks.
-    k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" nodes/whisper
-    k8s/python.sh -B nodes/whisper/http_api_test.py
+    k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" nodes/whisper tests/speech/*.py
+    k8s/python.sh -B -m unittest discover --start-directory nodes/whisper --pattern '*_test.py'
+    k8s/python.sh -B tests/speech/word_errors_test.py
     k8s/python.sh -B k8s/release_checks_test.py
 }
 

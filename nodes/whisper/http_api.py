@@ -1,4 +1,4 @@
-"""The HTTP interface: POST /v1/audio/transcriptions, POST /v1/embeddings and GET /health."""
+"""The HTTP interface: POST /v1/audio/transcriptions, /v1/audio/speech and /v1/embeddings, and GET /health."""
 
 import json
 import re
@@ -7,12 +7,13 @@ import socket
 import sys
 import threading
 from collections.abc import Callable
+from dataclasses import dataclass
 from email.message import Message
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-from lanes import Job, Lane, RequestError
+from lanes import Job, Lane, RequestError, SpeechJob, Transcript
 
 # Ten minutes of 16-bit audio at 16 kHz fit.
 BODY_BYTES_MAX = 20 << 20
@@ -21,9 +22,21 @@ FORM_FIELDS_MAX = 32
 PROMPT_BYTES_MAX = 4096
 RETRY_AFTER_SECONDS = 5
 EMBEDDING_TEXTS_MAX = 64
-EMBEDDING_BODY_BYTES_MAX = 64 << 10
+JSON_BYTES_MAX = 64 << 10
+SPEECH_CHARS_MAX = 4096
+# A text of at most this length may be a name or an answer that is read back, for which a caller waits.
+SHORT_SPEECH_CHARS_MAX = 100
 
-Embed = Callable[[list[str]], list[list[float]]]
+
+@dataclass(frozen=True)
+class Services:
+    """What the server passes its requests to."""
+
+    live: Lane[Job, Transcript]
+    background: Lane[Job, Transcript]
+    short_speech: Lane[SpeechJob, bytes]
+    long_speech: Lane[SpeechJob, bytes]
+    embed: Callable[[list[str]], list[list[float]]]
 
 
 def parse_form(headers: Message, body: bytes) -> dict[str, bytes]:
@@ -45,7 +58,7 @@ def parse_form(headers: Message, body: bytes) -> dict[str, bytes]:
 def parse_texts(body: bytes) -> list[str]:
     """Returns the `input` of a request for embeddings."""
     try:
-        texts = json.loads(body[:EMBEDDING_BODY_BYTES_MAX])["input"]
+        texts = json.loads(body[:JSON_BYTES_MAX])["input"]
         texts = [texts] if isinstance(texts, str) else texts
         if isinstance(texts, list) and 0 < len(texts) <= EMBEDDING_TEXTS_MAX:
             return [text.encode(errors="replace").decode() for text in texts]
@@ -55,17 +68,32 @@ def parse_texts(body: bytes) -> list[str]:
     raise RequestError(HTTPStatus.BAD_REQUEST, message)
 
 
-class TranscriptionServer(ThreadingHTTPServer):
+def parse_speech(body: bytes) -> SpeechJob:
+    """Returns the text and the voice of a request for speech."""
+    try:
+        request = json.loads(body[:JSON_BYTES_MAX])
+        text, voice = (request[name].encode(errors="replace").decode() for name in ("input", "voice"))
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        message = "expected at most 64 KiB of JSON with the strings `input` and `voice`"
+        raise RequestError(HTTPStatus.BAD_REQUEST, message) from None
+    if request.get("response_format", "wav") != "wav":
+        raise RequestError(HTTPStatus.BAD_REQUEST, "response_format must be wav")
+    if len(text) > SPEECH_CHARS_MAX or not any(map(str.isalnum, text)):
+        message = f"`input` needs a letter or digit, and may have at most {SPEECH_CHARS_MAX} characters"
+        raise RequestError(HTTPStatus.BAD_REQUEST, message)
+    # The phonemiser would take a null character as the end of the text.
+    return SpeechJob(re.sub(r"[\x00-\x1f]", " ", text), voice[:64])
+
+
+class EngineServer(ThreadingHTTPServer):
     """Serves each connection on a thread of its own."""
 
     request_queue_size = CONNECTIONS_MAX
 
-    def __init__(self, address: tuple[str, int], live: Lane, background: Lane, embed: Embed) -> None:
+    def __init__(self, address: tuple[str, int], services: Services) -> None:
         """Starts to listen."""
         self.address_family = socket.AF_INET6 if ":" in address[0] else socket.AF_INET
-        self.live = live
-        self.background = background
-        self.embed = embed
+        self.services = services
         self._connections = threading.Semaphore(CONNECTIONS_MAX)
         super().__init__(address, Handler)
 
@@ -92,7 +120,7 @@ class TranscriptionServer(ThreadingHTTPServer):
 class Handler(BaseHTTPRequestHandler):
     """Answers one request."""
 
-    server: TranscriptionServer
+    server: EngineServer
     protocol_version = "HTTP/1.1"
     timeout = 30
     disable_nagle_algorithm = True
@@ -105,17 +133,25 @@ class Handler(BaseHTTPRequestHandler):
             self._respond(HTTPStatus.NOT_FOUND, {"error": {"message": "use POST /v1/audio/transcriptions"}})
 
     def do_POST(self) -> None:
-        """Answers a request for a transcript or for embeddings."""
+        """Answers a request for a transcript, for speech or for embeddings."""
         try:
-            self._respond(HTTPStatus.OK, self._embed() if self.path == "/v1/embeddings" else self._transcribe())
+            if self.path == "/v1/audio/speech":
+                self._respond(HTTPStatus.OK, self._speak())
+            else:
+                self._respond(HTTPStatus.OK, self._embed() if self.path == "/v1/embeddings" else self._transcribe())
         except RequestError as error:
             self._respond(error.status, {"error": {"message": error.message}})
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002
         """Writes no access log."""
 
+    def _speak(self) -> bytes:
+        job, services = parse_speech(self._read_body()), self.server.services
+        lane = services.short_speech if len(job.text) <= SHORT_SPEECH_CHARS_MAX else services.long_speech
+        return lane.run(job, self._is_abandoned)
+
     def _embed(self) -> dict[str, Any]:
-        vectors = self.server.embed(parse_texts(self._read_body()))
+        vectors = self.server.services.embed(parse_texts(self._read_body()))
         data = [{"object": "embedding", "index": index, "embedding": it} for index, it in enumerate(vectors)]
         return {"object": "list", "data": data}
 
@@ -136,7 +172,7 @@ class Handler(BaseHTTPRequestHandler):
             # Urgency 7 marks a background task (RFC 9218, section 4.1).
             is_background="u=7" in re.split(r"[\s,;]+", self.headers.get("Priority", "")),
         )
-        lane = self.server.background if job.is_background else self.server.live
+        lane = self.server.services.background if job.is_background else self.server.services.live
         transcript = lane.run(job, self._is_abandoned)
         return transcript if response_format == b"verbose_json" else {"text": transcript["text"]}
 
@@ -152,10 +188,10 @@ class Handler(BaseHTTPRequestHandler):
         is_readable = bool(select.select([self.connection], [], [], 0)[0])
         return is_readable and not self.connection.recv(1, socket.MSG_PEEK)
 
-    def _respond(self, status: HTTPStatus, content: dict[str, Any]) -> None:
-        body = json.dumps(content).encode()
+    def _respond(self, status: HTTPStatus, content: dict[str, Any] | bytes) -> None:
+        body = content if isinstance(content, bytes) else json.dumps(content).encode()
         self.send_response(status)
-        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Type", "audio/wav" if isinstance(content, bytes) else "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.send_header("Connection", "close")
         if status == HTTPStatus.TOO_MANY_REQUESTS:

@@ -1,16 +1,17 @@
 """Tests the HTTP interface and the lanes without Whisper, so that they need no packages."""
 
+import functools
 import json
 import queue
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from http import HTTPStatus
-from http.client import HTTPConnection
+from http.client import HTTPConnection, HTTPResponse
 from typing import Any
 
-from http_api import BODY_BYTES_MAX, TranscriptionServer
-from lanes import Job, Lane, Transcript
+from http_api import BODY_BYTES_MAX, SHORT_SPEECH_CHARS_MAX, SPEECH_CHARS_MAX, EngineServer, Services
+from lanes import Job, Lane, SpeechJob, Transcript
 
 TIMEOUT_SECONDS = 30
 
@@ -23,7 +24,9 @@ class HttpApiTest(unittest.TestCase):
         self.started: queue.Queue[Job] = queue.Queue()
         self.release = threading.Event()
         live, background = (Lane(self._transcribe, 1, 1, TIMEOUT_SECONDS) for _ in range(2))
-        self.server = TranscriptionServer(("127.0.0.1", 0), live, background, lambda texts: [[len(it)] for it in texts])
+        short, long = (Lane(functools.partial(self._speak, lane), 1, 1, TIMEOUT_SECONDS) for lane in ("short", "long"))
+        services = Services(live, background, short, long, lambda texts: [[len(it)] for it in texts])
+        self.server = EngineServer(("127.0.0.1", 0), services)
         threading.Thread(target=self.server.serve_forever, args=(0.01,)).start()
         for clean_up in (self.server.server_close, self.server.shutdown, self.release.set):
             self.addCleanup(clean_up)
@@ -56,18 +59,31 @@ class HttpApiTest(unittest.TestCase):
     def test_embeddings_need_a_few_strings(self) -> None:
         """Each text gets a vector, and anything else is refused."""
         for request, status in [(["a", "bc"], 200), ("bc", 200), ([], 400), ([1], 400), (["a"] * 65, 400), (None, 400)]:
-            connection = HTTPConnection("127.0.0.1", self.server.server_address[1], timeout=TIMEOUT_SECONDS)
-            self.addCleanup(connection.close)
-            connection.request("POST", "/v1/embeddings", json.dumps({"input": request}))
-            response = connection.getresponse()
+            response = self._post_json("/v1/embeddings", {"input": request})
             self.assertEqual(response.status, status, request)
             if response.status == HTTPStatus.OK:
                 self.assertEqual(json.load(response)["data"][-1]["embedding"], [2])
 
+    def test_length_of_a_text_selects_its_lane(self) -> None:
+        """A caller's name does not wait behind a long prompt."""
+        long = "a" * (SHORT_SPEECH_CHARS_MAX + 1)
+        for text, expected in [("J\u00fcrgen\0Ott", "short de J\u00fcrgen Ott"), (long, f"long de {long}")]:
+            response = self._post_json("/v1/audio/speech", {"model": "tts-1", "input": text, "voice": "de"})
+            self.assertEqual((response.getheader("Content-Type"), response.read().decode()), ("audio/wav", expected))
+
+    def test_bad_requests_for_speech_are_refused(self) -> None:
+        """Each differs from a good request in one field."""
+        good = {"input": "Hello", "voice": "en", "response_format": "wav"}
+        self.assertEqual(self._post_json("/v1/audio/speech", good).status, 200)
+        inputs: list[dict[str, Any]] = [{"input": it} for it in ("", "?!", 1, "a" * (SPEECH_CHARS_MAX + 1))]
+        for change in [*inputs, {"voice": None}, {"response_format": "mp3"}]:
+            self.assertEqual(self._post_json("/v1/audio/speech", good | change).status, 400, change)
+        self.assertEqual(self._post_json("/v1/audio/speech", []).status, 400)
+
     def test_abandoned_job_is_skipped(self) -> None:
         """The engine spends no time on a client that has disconnected."""
         with self.assertRaises(ConnectionError):
-            self.server.live.run(Job(b"", "", "", is_background=False), is_abandoned=lambda: True)
+            self.server.services.live.run(Job(b"", "", "", is_background=False), is_abandoned=lambda: True)
         self.assertTrue(self.started.empty())
 
     def _transcribe(self, job: Job) -> Transcript:
@@ -75,6 +91,17 @@ class HttpApiTest(unittest.TestCase):
         if job.is_background:
             self.release.wait(TIMEOUT_SECONDS)
         return {"text": "hello", "segments": []}
+
+    def _speak(self, lane: str, job: SpeechJob) -> bytes:
+        return f"{lane} {job.voice} {job.text}".encode()
+
+    def _post_json(self, path: str, request: Any) -> HTTPResponse:
+        connection = HTTPConnection("127.0.0.1", self.server.server_address[1], timeout=TIMEOUT_SECONDS)
+        self.addCleanup(connection.close)
+        connection.request("POST", path, json.dumps(request))
+        response = connection.getresponse()
+        self.addCleanup(response.close)
+        return response
 
     def _post(self, fields: dict[str, bytes] | None, headers: dict[str, str] | None = None) -> tuple[int, Any]:
         part = b'--edge\r\nContent-Disposition: form-data; name="%s"\r\n\r\n%s\r\n'

@@ -1,12 +1,14 @@
-"""The bounded queues in which transcription requests wait."""
+"""The bounded queues in which requests wait."""
 
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any
+from typing import Any, Generic, TypeVar
 
 Transcript = dict[str, Any]
+Request = TypeVar("Request")
+Response = TypeVar("Response")
 
 
 @dataclass(frozen=True)
@@ -19,6 +21,14 @@ class Job:
     is_background: bool
 
 
+@dataclass(frozen=True)
+class SpeechJob:
+    """A request to speak a text."""
+
+    text: str
+    voice: str
+
+
 class RequestError(Exception):
     """A failure that is reported to the client."""
 
@@ -29,19 +39,19 @@ class RequestError(Exception):
         self.message = message
 
 
-class Lane:
+class Lane(Generic[Request, Response]):
     """Runs a limited number of jobs at once, and lets a limited number wait."""
 
     def __init__(
-        self, transcribe: Callable[[Job], Transcript], running_max: int, waiting_max: int, wait_seconds: float
+        self, work: Callable[[Request], Response], running_max: int, waiting_max: int, wait_seconds: float
     ) -> None:
         """Creates an idle lane."""
-        self._transcribe = transcribe
+        self._work = work
         self._admitted = threading.Semaphore(running_max + waiting_max)
         self._running = threading.Semaphore(running_max)
         self._wait_seconds = wait_seconds
 
-    def run(self, job: Job, is_abandoned: Callable[[], bool]) -> Transcript:
+    def run(self, job: Request, is_abandoned: Callable[[], bool]) -> Response:
         """Waits for the job's turn and runs it, unless its client has given up by then."""
         overloaded = RequestError(HTTPStatus.TOO_MANY_REQUESTS, "the engine is overloaded; try again")
         if not self._admitted.acquire(blocking=False):
@@ -52,7 +62,7 @@ class Lane:
             try:
                 if is_abandoned():
                     raise ConnectionAbortedError
-                return self._transcribe(job)
+                return self._work(job)
             finally:
                 self._running.release()
         finally:

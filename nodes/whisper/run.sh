@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Starts the local speech-to-text engine; see --help and docs/speech-engines.md.
-# The first run installs the runtime in target/whisper, and converts the model there.
+# Starts the local speech engine; see --help and docs/local-speech-engine.md.
+# The first run installs the runtime in target/whisper or $WHISPER_HOME, and converts the model there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-home=${CARGO_TARGET_DIR:-$here/../../target}/whisper
+home=${WHISPER_HOME:-${CARGO_TARGET_DIR:-$here/../../target}/whisper}
 mkdir -p "$home"
 # Engines that start at the same time install the runtime once.
 exec 9> "$home/venv.lock"
 flock 9
 if ! cmp -s "$here/requirements.txt" "$home/venv/requirements.txt"; then
-    echo "Installing faster-whisper in $home/venv" >&2
+    echo "Installing faster-whisper and Piper in $home/venv" >&2
     rm -rf "$home/venv"
     python3 -m venv "$home/venv"
     "$home/venv/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"

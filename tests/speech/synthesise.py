@@ -8,12 +8,11 @@ import functools
 import hashlib
 import pathlib
 import sys
-import wave
 
 import numpy as np
-import soxr
 from huggingface_hub import hf_hub_download
 from piper import PiperVoice
+from telephone import encode_wav, to_telephone_band
 
 REPOSITORY = "rhasspy/piper-voices"
 VOICES = [
@@ -21,11 +20,8 @@ VOICES = [
     "en/en_US/john/medium/en_US-john-medium.onnx",
     "en/en_GB/cori/high/en_GB-cori-high.onnx",
 ]
-RATE_HZ = 8000
-BAND_HZ = (300, 3400)
 # Callers are loud or quiet. These are the peak amplitudes, from -6 to -18 dBFS.
 PEAKS = [16000, 8000, 12000, 4000]
-PADDING_SAMPLES = RATE_HZ * 3 // 10
 
 
 @functools.cache
@@ -39,15 +35,9 @@ def synthesise(text: str, voice: str, peak: int, path: pathlib.Path) -> None:
     """Writes the spoken text to a WAV file with this peak amplitude."""
     chunks = list(load_voice(voice).synthesize(text))
     audio = np.concatenate([chunk.audio_float_array for chunk in chunks])
-    audio = np.pad(soxr.resample(audio, chunks[0].sample_rate, RATE_HZ), PADDING_SAMPLES)
-    # A windowed-sinc filter limits the audio to the telephone band.
-    taps = np.arange(-100, 101)
-    low, high = (2 * hz / RATE_HZ * np.sinc(2 * hz / RATE_HZ * taps) for hz in BAND_HZ)
-    audio = np.convolve(audio, (high - low) * np.hamming(len(taps)), mode="same")
+    audio = to_telephone_band(audio, chunks[0].sample_rate)
     partial = path.with_suffix(".partial")
-    with wave.open(str(partial), "wb") as file:
-        file.setparams((1, 2, RATE_HZ, 0, "NONE", ""))
-        file.writeframes((audio * peak / np.abs(audio).max()).astype("<i2").tobytes())
+    partial.write_bytes(encode_wav(audio * peak / np.abs(audio).max()))
     partial.rename(path)
 
 
