@@ -157,16 +157,19 @@ impl<'a> AnswerTracker<'a> {
 
     /// Returns true if the request may have the whole answer, although a sound has ended the pause.
     fn is_worth_keeping(&self, request: &Request) -> bool {
-        let result = request.result.as_ref();
-        let may_match = result.is_none_or(|result| {
+        let may_match = request.result.as_ref().is_none_or(|result| {
             matches!(result.outcome(), RecognitionOutcome::Match | RecognitionOutcome::Uncertain)
+                && !self.lacks_digits(result)
         });
-        // An engine often takes a lone digit for noise, so a noise check could lose the last one.
-        let lacks_digits =
-            self.digits_max > 1 && result.is_none_or(|it| it.digits.len() < self.digits_max);
         // After a shorter pause, the sound is usually the next word of the sentence.
         let was_long_pause = self.pause_ms >= self.pauses.end_ms * 2 / 3;
-        may_match && !lacks_digits && was_long_pause && self.noise_checks_left > 0
+        may_match && was_long_pause && self.noise_checks_left > 0
+    }
+
+    /// Returns true if more digits may follow. An engine often takes a lone digit for noise, so a
+    /// noise check could lose the last one.
+    fn lacks_digits(&self, result: &RecognitionResult) -> bool {
+        self.digits_max > 1 && result.digits.len() < self.digits_max
     }
 
     fn send_due_request(&mut self, state: State, listener: &UtteranceListener) -> State {
@@ -206,7 +209,9 @@ impl<'a> AnswerTracker<'a> {
             && sound.outcome() == RecognitionOutcome::Match
             && !answer.intent.is_empty()
             && answer.intent == sound.intent;
-        if is_repetition || sound.outcome() == RecognitionOutcome::NoSpeech {
+        let is_noise =
+            sound.outcome() == RecognitionOutcome::NoSpeech && !self.lacks_digits(answer);
+        if is_repetition || is_noise {
             return Request { end_sample: check.end_sample, ..request };
         }
         let has_failed = sound.outcome() == RecognitionOutcome::EngineFailed;

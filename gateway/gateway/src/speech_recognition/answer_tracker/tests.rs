@@ -184,6 +184,13 @@ async fn further_digits_are_never_taken_for_noise() {
     let course = answer(&grammar, &[(4, 1_300), (1, 0)], &replies).await;
     assert!(course.events[1].ends_with("request 3100"), "{:?}", course.events);
     assert_eq!((course.result, course.reported_ms), (digits("12345"), 2_800 + 1_500));
+
+    // If the first result is late, only a complete number can make the sound noise.
+    for (first, expected) in [("1234", "12345"), ("12345678", "12345678")] {
+        let replies = [(3_000, digits(first)), (0, result(NoSpeech, "")), (0, digits("12345"))];
+        let course = answer(&grammar, &[(4, 1_300), (1, 0)], &replies).await;
+        assert_eq!(course.result, digits(expected));
+    }
 }
 
 #[tokio::test(start_paused = true)]
