@@ -54,8 +54,8 @@ backups:
   secret: cordboard-store
 
 whisper:
-  # Speech is transcribed inside the cluster, so no audio goes to a third party. To use a hosted engine instead, turn
-  # this off and set stt.url.
+  # Speech is transcribed and prompts are spoken inside the cluster, so no audio goes to a third party. To use hosted
+  # engines instead, turn this off and set stt.url and tts.url.
   enabled: true
   replicas: 2
 

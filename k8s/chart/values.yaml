@@ -304,13 +304,13 @@ mail:
     refreshTokenSecret: { name: "", key: refresh-token }
     scope: ""
 
-# OpenAI-compatible text-to-speech (TTS) service. The image has no TTS engine, so prompts with `text` need one.
+# OpenAI-compatible text-to-speech (TTS) service. Prompts with `text` need one, unless whisper.enabled is set.
 # A flag in nodes.flags or workers.flags overrides these values.
 tts:
   url: ""
   # Defaults to tts-1.
   model: ""
-  # Voice for each language, such as { en: alloy, de: nova }.
+  # Voice for each language, such as { en: alloy, de: nova }. The local engine names its voices after their languages.
   voices: {}
   # The Secret and key that hold the API key.
   apiKeySecret: { name: "", key: api-key }
@@ -341,7 +341,8 @@ stt:
     apiKeySecret: { name: "", key: api-key }
     apiKeyHeader: ""
 
-# The local speech-to-text engine, instead of stt.url; see docs/speech-engines.md. `make push` builds and pushes its image.
+# The local speech engine, instead of stt.url; see docs/local-speech-engine.md. It also speaks text prompts, unless tts.url
+# is set. `make push` builds and pushes its image.
 whisper:
   enabled: false
   image:
@@ -351,12 +352,12 @@ whisper:
     tag: ""
   replicas: 2
   # How many callers each pod recognises at once, and the CPU threads for each. Request a core for each thread. One more
-  # process works on transcripts at low priority.
+  # process works on transcripts at low priority, and two speak texts.
   processes: 1
   threads: 1
   resources:
     requests: { cpu: "1", memory: 1Gi }
-    limits: { memory: 2Gi }
+    limits: { memory: 3Gi }
   # These values are described under `nodes`.
   labels: {}
   annotations: {}

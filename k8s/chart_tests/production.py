@@ -11,6 +11,7 @@ from .rendering import CHART, Object, Values, arguments, merged, notes, of_kind,
 from .upgrades import PREVIOUS_VALUES
 
 PAGE = (CHART.parents[1] / "docs" / "production.md").read_text()
+ENGINE_VOICES = CHART.parents[1] / "nodes" / "whisper" / "voices.py"
 COMMANDS_MAX = 6
 MASTER_KEY = "cordboard-master-key"
 
@@ -161,6 +162,24 @@ def whisper_problems(objects: list[Object]) -> Iterator[str]:
             yield "embedded workers must get Whisper and its fallback"
 
 
+def voice_problems() -> Iterator[str]:
+    """Check that the local engine speaks the prompts with its default voices, unless another engine is named."""
+    url = "--tts-url=http://cordboard-whisper.cordboard.svc.cluster.local:8178"
+    [default_voices] = re.findall(r'^DEFAULT_VOICES = "(.*)"', ENGINE_VOICES.read_text(), re.MULTILINE)
+    voices = ",".join(sorted({f"{name[:2]}={name[:2]}" for name in default_voices.split(",")}))
+    cases: list[tuple[Values, set[str]]] = [
+        ({}, {url, f"--tts-voices={voices}"}),
+        ({"tts": {"voices": {"es": "es"}}}, {url, "--tts-voices=es=es"}),
+        ({"tts": {"url": "http://tts"}}, {"--tts-url=http://tts"}),
+        ({"nodes": {"flags": ["--speech-command=piper"]}}, set()),
+        ({"workers": {"env": [{"name": "CORDBOARD_TTS_URL", "value": "http://tts"}]}}, set()),
+    ]
+    for values, expected in cases:
+        worker = pods(render(merged(VALUES, values)))["worker"]
+        if {flag for flag in arguments(worker) if flag.startswith("--tts-")} != expected:
+            yield f"with {values}, the workers' text-to-speech flags must be {sorted(expected)}"
+
+
 def tracing_problems() -> Iterator[str]:
     """Check that every role gets the collector's address."""
     url = "http://tempo:4317"
@@ -187,5 +206,6 @@ def problems() -> Iterator[str]:
     yield from master_key_problems(objects)
     yield from store_access_problems()
     yield from whisper_problems(objects)
+    yield from voice_problems()
     yield from tracing_problems()
     yield from reused_values_problems()

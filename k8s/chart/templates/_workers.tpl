@@ -24,6 +24,21 @@ http://{{ include "cordboard.fullname" . }}-whisper.{{ .Release.Namespace }}.svc
 {{- end }}
 {{- end }}
 
+{{/* "true" if the local speech engine speaks the prompts: it is enabled, and no value, flag or variable names another. */}}
+{{- define "cordboard.tts.isLocal" -}}
+{{- $names := list }}
+{{- range $part := list .Values.nodes (.Values.workers | default dict) }}
+{{- range $part.flags }}
+{{- $names = append $names (include "cordboard.flagName" .) }}
+{{- end }}
+{{- range $part.env }}
+{{- $names = append $names .name }}
+{{- end }}
+{{- end }}
+{{- $hasOther := regexMatch "--tts-(url|command)|CORDBOARD_(TTS|SPEECH)_(URL|COMMAND)" (join " " $names) }}
+{{- if and (.Values.whisper).enabled (not (.Values.tts).url) (not $hasOther) }}true{{ end }}
+{{- end }}
+
 {{/* workers.autoscaling as JSON, or {} if it is off. The defaults are for `--reuse-values` from a chart without it. */}}
 {{- define "cordboard.workers.autoscaling" -}}
 {{- $settings := (.Values.workers).autoscaling | default dict }}
@@ -93,6 +108,10 @@ named after the flag that reads it.
 {{- define "cordboard.nodes.flags" -}}
 {{- $mail := .Values.mail | default dict }}
 {{- $tts := .Values.tts | default dict }}
+{{- if include "cordboard.tts.isLocal" . }}
+{{- /* The engine names each voice after its language. These are the languages of its default voices. */}}
+{{- $tts = dict "url" (include "cordboard.stt.url" .) "voices" ($tts.voices | default (dict "de" "de" "en" "en" "fr" "fr" "ru" "ru")) }}
+{{- end }}
 {{- $stt := .Values.stt | default dict }}
 {{- $voices := list }}
 {{- range $language, $voice := $tts.voices }}

@@ -65,7 +65,7 @@
 {{- end }}
 {{- end }}
 {{- with .tts }}
-{{- if and (or .model .voices (.apiKeySecret).name) (not .url) }}
+{{- if and (or .model (and .voices (not (include "cordboard.tts.isLocal" $))) (.apiKeySecret).name) (not .url) }}
 {{- fail "the tts values need a text-to-speech service. Set tts.url." }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{/* The local speech-to-text engine. Its image contains the models, so it needs neither a volume nor the internet. */}}
+{{/* The local speech engine. Its image contains the models and the voices, so it needs neither a volume nor the internet. */}}
 {{- if (.Values.whisper).enabled }}
 {{- $settings := .Values.whisper }}
 {{- include "cordboard.requireDefaults" (dict "name" "whisper" "section" $settings "key" "image") }}

@@ -39,6 +39,12 @@ gzip -9n "$root"/usr/share/man/man1/*
 
 for unit in $from/*.service; do install -Dm644 "$unit" -t "$root/usr/lib/systemd/system"; done
 for settings in $from/*.env; do install -Dm644 "$settings" -t "$root/etc/cordboard"; done
+# The local speech engine's own code. cordboard-install-whisper downloads its runtime and its models.
+engine=$root/usr/lib/cordboard/whisper
+install -Dm644 nodes/whisper/{*.py,requirements.txt} -t "$engine"
+rm "$engine"/*_test.py
+install -m755 nodes/whisper/run.sh "$engine"
+install -Dm755 $from/cordboard-install-whisper -t "$root/usr/sbin"
 install -Dm644 $from/sysusers.conf "$root/usr/lib/sysusers.d/cordboard.conf"
 install -Dm644 $from/tmpfiles.conf "$root/usr/lib/tmpfiles.d/cordboard.conf"
 install -m755 $from/{postinst,prerm,postrm} "$root/DEBIAN"
@@ -69,12 +75,14 @@ Section: comm
 Priority: optional
 Depends: $needs, systemd | systemd-standalone-sysusers, systemd | systemd-standalone-tmpfiles
 Recommends: ca-certificates
+Suggests: python3-venv
 Installed-Size: $(du -sk --exclude=DEBIAN "$root" | cut -f1)
 Description: highly available SIP contact centre with ACD, IVR and voicemail
  Cordboard answers SIP calls, plays IVR menus, queues callers, routes them to
  agents and writes call detail records (CDRs). Call state is replicated with
  Raft for failover. This package contains the server (cordboard) and the
- command-line client (cordctl).
+ command-line client (cordctl). The command cordboard-install-whisper adds local
+ speech recognition and text-to-speech.
 CONTROL
 (cd "$root" && find etc usr -type f -print0 | sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 
