@@ -129,3 +129,15 @@ FROM stored_script_answers a WHERE value IS NOT NULL AND NOT EXISTS (
     WHERE later.tenant = a.tenant AND later.call_id = a.call_id AND later.field = a.field AND later.set_at > a.set_at
         AND NOT EXISTS (SELECT 1 FROM stored_contacts c WHERE c.tenant = a.tenant AND c.call_id = a.call_id
             AND c.started_at > a.set_at AND c.started_at <= later.set_at));
+
+-- One row for each time that a caller said something to an IVR flow that matched no intent. Since cluster version 15, it also has the utterances whose offered intent the caller did not accept.
+CREATE OR REPLACE VIEW unmatched_utterances WITH (security_invoker) AS SELECT
+    contact_id, -- The contact.
+    tenant, -- The tenant.
+    position, -- The order within the contact, starting at 1.
+    flow, -- The IVR flow.
+    step, -- The step's position in the flow, starting at 1.
+    text, -- What the caller said. Long runs of digits are redacted.
+    started_at, -- When the call arrived.
+    declined_intent -- The intent that was offered and not accepted, or NULL if none was offered. Added in cluster version 15.
+FROM stored_unmatched_utterances;

@@ -1,7 +1,7 @@
-//! Stores what callers said to IVR flows without matching an intent, and reports it.
+//! Stores what callers said to IVR flows without reaching an intent, and reports it.
 
 use api_types::v1::{
-    GetUnmatchedSpeechReportRequest, RecognitionOutcome, TranscriptQueryTask,
+    GetUnmatchedSpeechReportRequest, RecognitionOutcome, StepRecord, TranscriptQueryTask, Utterance,
     UnmatchedSpeechReport, UnmatchedSpeechRow,
 };
 
@@ -24,21 +24,23 @@ sql_row! {
         text: String = "MIN(u.text)",
         count: u64 = "COUNT(*)",
         last_at_ms: u64 as Time = "MAX(u.started_at)",
+        declined_intent: String as OrDefault = COMPUTED,
     }
 }
 
 /// Stores the unmatched utterances of new contacts. An answer to a request for confirmation says
 /// nothing about missing phrases, so it is left out.
 pub(crate) async fn insert(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
+    let stores_declined = tx.has_journal_tables();
     let mut rows = Vec::new();
     for contact in contacts {
         let unmatched = (contact.call.steps.iter())
-            .flat_map(|step| step.utterances.iter().map(move |utterance| (step, utterance)))
-            .filter(|(_, it)| it.outcome() == RecognitionOutcome::NoMatch && !it.is_confirmation)
-            .map(|(step, utterance)| (step, utterance.text.trim(), words(&utterance.text)))
-            .filter(|(_, _, words)| !words.is_empty());
-        for (position, (step, text, words)) in (1..=UTTERANCES_MAX).zip(unmatched) {
-            rows.push(vec![
+            .flat_map(|step| unmatched(step).map(move |(it, declined)| (step, it, declined)))
+            .filter(|(_, _, declined)| stores_declined || declined.is_none())
+            .map(|(step, it, declined)| (step, it.text.trim(), words(&it.text), declined))
+            .filter(|(_, _, words, _)| !words.is_empty());
+        for (position, (step, text, words, declined)) in (1..=UTTERANCES_MAX).zip(unmatched) {
+            let mut row = vec![
                 ("contact_id", contact.contact_id.into()),
                 ("position", position.into()),
                 ("started_at", Value::Time(contact.call.offered_ms)),
@@ -47,10 +49,39 @@ pub(crate) async fn insert(tx: &mut Transaction, contacts: &[NewContact<'_>]) ->
                 ("step", i64::from(step.step).into()),
                 ("text", stored_text(text).into()),
                 ("words", stored_text(&words).into()),
-            ]);
+            ];
+            if stores_declined {
+                let intent = declined.map_or(Value::Null, |intent| stored_name(intent).into());
+                row.push(("declined_intent", intent));
+            }
+            rows.push(row);
         }
     }
     tx.insert("stored_unmatched_utterances", rows, "").await
+}
+
+/// Returns a step's answers that matched nothing, and those whose intent the caller did not accept,
+/// each with that intent.
+fn unmatched(step: &StepRecord) -> impl Iterator<Item = (&Utterance, Option<&str>)> {
+    let last_answer = step.utterances.iter().rposition(|it| !it.is_confirmation);
+    let answers = step.utterances.iter().enumerate().filter(|(_, it)| !it.is_confirmation);
+    answers.filter_map(move |(index, it)| {
+        let is_accepted = Some(index) == last_answer && step.pressed == it.intent;
+        // An unclear yes or no is not offered, and digits and slot values have no intent.
+        let is_topic = !["", "yes", "no"].contains(&it.intent.as_str());
+        let is_command = ["agent", "repeat"].contains(&it.intent.as_str());
+        match it.outcome() {
+            RecognitionOutcome::NoMatch => Some((it, None)),
+            RecognitionOutcome::Uncertain if is_topic && !is_accepted => {
+                Some((it, Some(it.intent.as_str())))
+            }
+            // A clear match is offered too if its intent has `always-confirm`.
+            RecognitionOutcome::Match if is_topic && !is_command && !is_accepted => {
+                Some((it, Some(it.intent.as_str())))
+            }
+            _ => None,
+        }
+    })
 }
 
 /// Returns the most frequent utterances in the contacts that the user may see.
@@ -70,8 +101,10 @@ pub(super) async fn report(
                 WHERE c.contact_id = u.contact_id AND {is_visible})"
         ));
     }
+    let declined = if db.has_journal_tables().await? { "MAX(u.declined_intent)" } else { "''" };
     let sql = format!(
-        "SELECT u.@columns FROM stored_unmatched_utterances u WHERE u.tenant = $1 AND {}
+        "SELECT u.@columns, {declined} AS declined_intent
+         FROM stored_unmatched_utterances u WHERE u.tenant = $1 AND {}
          GROUP BY u.flow, u.step, u.words
          ORDER BY count DESC, last_at_ms DESC, flow, step, text LIMIT {}",
         conditions.join(" AND "),

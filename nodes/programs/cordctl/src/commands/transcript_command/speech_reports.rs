@@ -56,7 +56,7 @@ pub(crate) struct UnmatchedReportArgs {
 
 impl_to_json! { CategoryReportRow => category, calls, share, metrics }
 
-impl_to_json! { UnmatchedSpeechRow => flow, step, text, count, last_at_ms }
+impl_to_json! { UnmatchedSpeechRow => flow, step, text, count, last_at_ms, declined_intent: Nullable }
 
 pub(super) async fn categories(
     args: CategoryReportArgs,
@@ -119,5 +119,6 @@ impl TableRow for UnmatchedSpeechRow {
         TableColumn::count("COUNT", |it| Some(it.count)),
         TableColumn::timestamp("LAST CALL", |it| Some(it.last_at_ms)),
         TableColumn::text("TEXT", |it| it.text.clone()),
+        TableColumn::text("DECLINED", |it| it.declined_intent.clone()),
     ];
 }

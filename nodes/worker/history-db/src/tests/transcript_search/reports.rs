@@ -112,7 +112,7 @@ async fn unmatched(db: &Database, task: &TranscriptQueryTask) -> Vec<String> {
     report
         .rows
         .iter()
-        .map(|it| format!("{} {} {} {}", it.flow, it.step, it.text, it.count))
+        .map(|it| format!("{} {} {} {}{}", it.flow, it.step, it.text, it.count, it.declined_intent))
         .collect()
 }
 
@@ -157,5 +157,35 @@ async fn unmatched_speech_is_grouped_and_goes_with_its_contact() {
         db.expire(&expiry).await.expect("the first call expires");
         let rest = "SELECT tenant, text FROM unmatched_utterances ORDER BY tenant";
         assert_eq!(select(&db, rest).await, ["acme|my parcel", "main|My parcel!"]);
+    }
+}
+
+#[tokio::test]
+async fn unmatched_speech_includes_declined_offers() {
+    // The caller is offered `close` for each text, and the step ends with `pressed`.
+    let call = |call: u64, texts: &[&str], pressed: &str| {
+        let offered = |text: &&str| Utterance {
+            text: (*text).into(),
+            outcome: RecognitionOutcome::Uncertain.into(),
+            intent: "close".into(),
+            ..Utterance::default()
+        };
+        let (utterances, pressed) = (texts.iter().map(offered).collect(), pressed.into());
+        let step = StepRecord { flow: "menu".into(), step: 2, utterances, pressed, ..Default::default() };
+        cdr("", CallRecord { steps: vec![step], ..answered_call(call, START_MS + call * DAY_MS) })
+    };
+    for test in TestDatabase::both() {
+        let db = test.open();
+        let records = vec![
+            call(1, &["accepted"], "close"),
+            call(2, &["corrected"], "open"),
+            call(3, &["first try", "second try"], "close"),
+            call(4, &["gave up"], ""),
+        ];
+        append(&db, "c", records).await;
+
+        let report = task(Query::UnmatchedSpeech(GetUnmatchedSpeechReportRequest::default()));
+        let expected = ["gave up", "first try", "corrected"].map(|it| format!("menu 2 {it} 1close"));
+        assert_eq!(unmatched(&db, &report).await, expected);
     }
 }
