@@ -138,9 +138,18 @@ pub const SLOT_CHOICES_MAX: usize = 99;
 /// The maximum number of synonyms of one choice.
 pub const SYNONYMS_MAX: usize = 20;
 /// Maximum number of phrases per speech intent.
-pub const INTENT_PHRASES_MAX: usize = 50;
-/// Maximum number of phrases in all intents of an `ask` step. Each attempt sends them to a gateway.
-pub const STEP_PHRASES_MAX: usize = 300;
+pub const INTENT_PHRASES_MAX: usize = 100;
+/// Maximum number of out-of-scope examples of an `ask` step.
+pub const OUT_OF_SCOPE_MAX: usize = 200;
+/// Maximum number of phrases and out-of-scope examples of an `ask` step. The time to train its
+/// classifier grows with the cube of this number.
+pub const STEP_PHRASES_MAX: usize = 1_000;
+/// Maximum size of those phrases and examples together. Each attempt sends them to a gateway.
+pub const STEP_PHRASE_BYTES_MAX: usize = 128 * 1024;
+/// Maximum length of a phrase or an out-of-scope example, in characters.
+pub const PHRASE_CHARS_MAX: usize = 500;
+/// Allowed range of the thresholds and the margin of a speech menu's confidence scores.
+pub const CONFIDENCE_SCORE: RangeInclusive<u32> = 1..=100;
 /// Maximum length of a voice bot's URL, in characters.
 pub const BOT_URL_CHARS_MAX: usize = 1_000;
 /// Maximum number of variables stored per call.
@@ -228,8 +237,13 @@ pub const LABEL_ALLOWED: &str = "one line of 1 to 64 characters";
 
 /// Returns whether `text` is a valid disposition or break reason.
 pub fn is_label(text: &str) -> bool {
+    is_line(text, DISPOSITION_CHARS_MAX)
+}
+
+/// Returns whether `text` is one line of 1 to `chars_max` characters.
+pub(crate) fn is_line(text: &str, chars_max: usize) -> bool {
     let is_invalid = |it: char| it.is_control() || matches!(it, '\u{2028}' | '\u{2029}');
-    (1..=DISPOSITION_CHARS_MAX).contains(&text.chars().count()) && !text.contains(is_invalid)
+    (1..=chars_max).contains(&text.chars().count()) && !text.contains(is_invalid)
 }
 
 /// The format of phone numbers, as shown in errors.

@@ -6,6 +6,7 @@ mod ivr_flow_printer;
 mod ivr_step_reachability;
 mod slot_step;
 mod speech_intents;
+mod speech_menu_settings;
 mod voice_bot_step;
 
 use api_types::v1::{
@@ -26,7 +27,7 @@ use crate::yaml::{
     yaml_value_readers::{read_entries, read_items, read_text},
 };
 
-pub(crate) use self::{dtmf_input_step::unsupported_csat_scale, ivr_flow_printer::print_flow};
+pub(crate) use self::{dtmf_input_step::unsupported_csat_scale, ivr_flow_printer::print_flow, speech_menu_settings::unsupported_phrases};
 
 /// The routing actions that an IVR step may use.
 pub(crate) const FLOW_ACTIONS: [&str; 11] = [

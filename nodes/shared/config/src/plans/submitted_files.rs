@@ -119,6 +119,7 @@ fn version_errors(
         .chain(webhooks::unsupported_event(&sourced.document, cluster_version))
         .chain(mandatory_recording::unsupported_field(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_field(&sourced.document, cluster_version))
+        .chain(ivr_flow_parser::unsupported_phrases(&sourced.document, cluster_version))
         .chain(ivr_flow_parser::unsupported_csat_scale(&sourced.document, cluster_version))
         .chain(business_hours::unsupported_field(&sourced.document, cluster_version));
     too_new.map(move |(path, since)| {

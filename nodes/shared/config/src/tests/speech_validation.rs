@@ -70,7 +70,7 @@ fn speech_settings_need_cluster_version_14() {
 
 #[test]
 fn invalid_speech_settings_get_one_error_that_names_the_cause() {
-    let long = format!("phrases: {}", "x".repeat(65));
+    let long = format!("phrases: {}", "x".repeat(limits::PHRASE_CHARS_MAX + 1));
     for (valid, invalid, expected) in [
         ("digits: 6,", "digits: 6, secret: true,", "speech cannot be combined with secret"),
         ("csat: 5,", "keys: { 1: hang-up },", "steps[3].speech: the field has no effect"),
@@ -117,6 +117,44 @@ fn intents_and_phrases_are_limited() {
     assert!(check(intents + 1, 1).is_some_and(|error| error.contains("steps[0].intents: ")));
     assert!(check(1, phrases + 1).is_some_and(|error| error.contains("i0.phrases: ")));
     assert!(check(intents, phrases).is_some_and(|error| error.contains("all intents together")));
+}
+
+fn menu_with(settings: &str) -> String {
+    let step = format!("{{ ask: welcome, intents: {{ a: {{ phrases: bill, hang-up: true }} }}, {settings} }}");
+    format!("{{ kind: Flow, name: f, steps: [{step}] }}")
+}
+
+#[test]
+fn invalid_menu_settings_get_one_error_that_names_the_cause() {
+    let examples = |count: usize, letters: usize| {
+        let examples: Vec<_> = (0..count).map(|it| format!("{it}{}", "я".repeat(letters))).collect();
+        format!("out-of-scope: [{}]", examples.join(", "))
+    };
+    let keys_only = "{ kind: Flow, name: f, steps: [{ ask: welcome, keys: { 1: hang-up }, route-margin: 5 }] }";
+    for (flow, expected) in [
+        (menu_with("out-of-scope: Bill!"), "is already a phrase of intent a"),
+        (menu_with("out-of-scope: [pizza, Pizza]"), "is already a phrase of out-of-scope"),
+        (menu_with("route-threshold: 101"), "route-threshold: "),
+        (menu_with("confirm-threshold: 61, route-threshold: 60"), "61 is above the route-threshold"),
+        (menu_with(&examples(limits::OUT_OF_SCOPE_MAX + 1, 1)), "out-of-scope: "),
+        (menu_with(&examples(150, 450)), "at most 128 KiB"),
+        (keys_only.to_owned(), "route-margin: the field has no effect"),
+    ] {
+        let error = check_text(&[], &flow).expect_err(expected);
+        assert!(error.contains(expected) && error.lines().count() == 1, "{expected}: {error}");
+    }
+    assert_eq!(check_text(&[], &menu_with("confirm-threshold: 70, out-of-scope: pizza")).err(), None);
+}
+
+#[test]
+fn example_sentences_and_menu_settings_need_cluster_version_15() {
+    let long = menu_with("tries: 2").replace("bill", &"x".repeat(65));
+    for flow in [long, menu_with("out-of-scope: pizza"), menu_with("route-margin: 5")] {
+        let check = |version| crate::check(&DocumentStore::default(), version, &[file("f", &flow)]);
+        let errors = check(14).expect_err(&flow);
+        assert!(errors[0].message.contains("requires cluster version 15"), "{errors:?}");
+        assert!(check(15).is_ok(), "{flow}");
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use api_types::v1::{Flow, FlowKey, FlowSet, FlowStep, Question, flow_step::Kind 
 
 use super::{
     AGENT_REQUEST, dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup,
-    slot_step::print_slot, speech_intents::print_intent, voice_bot_step::print_bot_step,
+    slot_step::print_slot, speech_intents::print_intent, speech_menu_settings::print_menu_settings, voice_bot_step::print_bot_step,
 };
 use crate::documents::{audio_prompt_yaml::print_speech, routing_yaml::print_skill_requirements};
 use crate::documents::{routing_yaml, sms};
@@ -97,7 +97,8 @@ fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappi
         .duration("wait", question.wait_seconds)
         .number("tries", question.tries)
         .number("extensions", question.extensions)
-        .map("intents", question.intents.iter().map(print_intent))
+        .map("intents", question.intents.iter().map(print_intent));
+    mapping = print_menu_settings(mapping, question)
         .map("keys", question.keys.iter().map(|known| (known.key.clone(), key(known))));
     match &question.otherwise {
         Some(act) => mapping.with("otherwise", routing_yaml::print_action(act)),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use api_types::v1::{Question, SpeechIntent};
 
-use super::FLOW_ACTIONS;
+use super::{FLOW_ACTIONS, speech_menu_settings::parse_menu_settings};
 use crate::values::speech_phrases::{PHRASE_ALLOWED, normalise_phrase};
 use crate::yaml::{
     parse_diagnostics::{ParseDiagnostics, QuotedInput},
@@ -22,8 +22,8 @@ use crate::{
 const BUILT_IN_INTENTS: [&str; 2] = ["yes", "no"];
 const INTENT_ALLOWED: &str = "NAME: { phrases: [WORDS, ...], queue: NAME }, or another action";
 
-/// The normalised phrases of a step, each with the name of its intent.
-type PhraseOwners = BTreeMap<String, String>;
+/// The normalised phrases of a step, each with the intent or the list that has it.
+pub(super) type PhraseOwners = BTreeMap<String, String>;
 
 /// Adds `intents` and `speech` to a question whose other fields have been parsed.
 pub(super) fn parse_speech_input(
@@ -32,6 +32,7 @@ pub(super) fn parse_speech_input(
     diagnostics: &mut ParseDiagnostics<'_>,
 ) {
     let collects_digits = !question.keep.is_empty() || question.marks > 0;
+    let mut owners = PhraseOwners::new();
     let path = fields.path_of("intents");
     if let Some(node) = fields.take("intents", diagnostics) {
         if collects_digits {
@@ -39,9 +40,10 @@ pub(super) fn parse_speech_input(
             let allowed = "`speech: true` for spoken digits, or a separate step for the intents";
             diagnostics.report(node.line, &path, problem, allowed);
         } else {
-            question.intents = parse_intents(node, &path, diagnostics);
+            question.intents = parse_intents(node, &path, &mut owners, diagnostics);
         }
     }
+    parse_menu_settings(question, &mut owners, fields, diagnostics);
     question.speech = fields.boolean("speech", diagnostics);
     let (problem, allowed) = match question.speech {
         true if question.secret => (
@@ -62,10 +64,11 @@ pub(super) fn parse_speech_input(
 fn parse_intents(
     node: YamlNode,
     path: &str,
+    owners: &mut PhraseOwners,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Vec<SpeechIntent> {
     let (line, errors) = (node.line, diagnostics.errors.len());
-    let (mut intents, mut owners) = (Vec::new(), PhraseOwners::new());
+    let mut intents = Vec::new();
     for (path, entry) in read_entries(node, path, limits::SPEECH_INTENTS_MAX, diagnostics) {
         if !limits::is_name(&entry.key) {
             diagnostics.report_input(
@@ -76,15 +79,10 @@ fn parse_intents(
                 limits::NAME_ALLOWED,
             );
         }
-        intents.extend(parse_intent(entry.key, entry.node, &path, &mut owners, diagnostics));
+        intents.extend(parse_intent(entry.key, entry.node, &path, owners, diagnostics));
     }
     if intents.is_empty() && diagnostics.errors.len() == errors {
         diagnostics.report(line, path, "the mapping has no intents", INTENT_ALLOWED);
-    }
-    if owners.len() > limits::STEP_PHRASES_MAX {
-        let problem = format!("the step has {} phrases", owners.len());
-        let allowed = format!("at most {} in all intents together", limits::STEP_PHRASES_MAX);
-        diagnostics.report(line, path, problem, allowed);
     }
     intents.sort_by(|one, other| one.name.cmp(&other.name));
     intents
@@ -106,7 +104,8 @@ fn parse_intent(
         let mut fields = YamlFieldReader::new(node, path, diagnostics)?;
         if let Some(node) = fields.take("phrases", diagnostics) {
             let path = fields.path_of("phrases");
-            intent.phrases = parse_phrases(node, &path, &intent.name, owners, diagnostics);
+            let (owner, limit) = (format!("intent {}", intent.name), limits::INTENT_PHRASES_MAX);
+            intent.phrases = parse_phrases(node, &path, &owner, limit, owners, diagnostics);
         }
         intent.confirm_prompt = fields.name("confirm-prompt", diagnostics);
         intent.always_confirm = fields.boolean("always-confirm", diagnostics);
@@ -132,26 +131,27 @@ fn parse_intent(
     Some(intent)
 }
 
-fn parse_phrases(
+pub(super) fn parse_phrases(
     node: YamlNode,
     path: &str,
-    intent: &str,
+    owner: &str,
+    limit: usize,
     owners: &mut PhraseOwners,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Vec<String> {
     let mut phrases = Vec::new();
-    for (path, item) in read_one_or_more(node, path, limits::INTENT_PHRASES_MAX, diagnostics) {
+    for (path, item) in read_one_or_more(node, path, limit, diagnostics) {
         let Some((text, line)) = read_text(item, &path, diagnostics) else { continue };
         let (phrase, words) = (text.trim(), normalise_phrase(&text));
-        if !limits::is_label(phrase) || words.is_empty() {
+        if !limits::is_line(phrase, limits::PHRASE_CHARS_MAX) || words.is_empty() {
             let problem = format!("{} is not a valid phrase", QuotedInput(&text));
-            let allowed = format!("{PHRASE_ALLOWED}, on {}", limits::LABEL_ALLOWED);
+            let allowed = format!("{PHRASE_ALLOWED}, on one line of up to {} characters", limits::PHRASE_CHARS_MAX);
             diagnostics.report(line, &path, problem, allowed);
-        } else if let Some(owner) = owners.get(&words) {
-            let problem = format!("{} is already a phrase of intent {owner}", QuotedInput(phrase));
+        } else if let Some(other) = owners.get(&words) {
+            let problem = format!("{} is already a phrase of {other}", QuotedInput(phrase));
             diagnostics.report(line, &path, problem, "each phrase once in a step");
         } else {
-            owners.insert(words, intent.to_owned());
+            owners.insert(words, owner.to_owned());
             phrases.push(phrase.to_owned());
         }
     }

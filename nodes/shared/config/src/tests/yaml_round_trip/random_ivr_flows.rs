@@ -164,7 +164,14 @@ impl RandomConfigGenerator {
         let is_spoken = self.0.bool();
         match self.0.u8(0..5) {
             4 => self.slot_step(question),
-            3 => Question { intents: self.intents(), ..question },
+            3 => Question {
+                intents: self.intents(),
+                out_of_scope: vec!["A pizza: large, please.".to_owned(); usize::from(is_spoken)],
+                confirm_threshold: self.maybe(&(1..=50)),
+                route_threshold: self.maybe(&(50..=100)),
+                route_margin: self.maybe(&limits::CONFIDENCE_SCORE),
+                ..question
+            },
             0 => Question {
                 keep: self.name(),
                 digits_min: 2,

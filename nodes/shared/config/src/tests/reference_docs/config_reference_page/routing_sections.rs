@@ -92,6 +92,14 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
                 "Question.intents",
                 mapping(formatted("name", "intent name"), intent, limits::SPEECH_INTENTS_MAX),
             ),
+            row(
+                "out-of-scope",
+                "Question.out_of_scope",
+                one_or_more(text(limits::PHRASE_CHARS_MAX), limits::OUT_OF_SCOPE_MAX),
+            ),
+            integer("confirm-threshold", "Question.confirm_threshold", &limits::CONFIDENCE_SCORE),
+            integer("route-threshold", "Question.route_threshold", &limits::CONFIDENCE_SCORE),
+            integer("route-margin", "Question.route_margin", &limits::CONFIDENCE_SCORE),
             integer("extensions", "Question.extensions", &limits::EXTENSION_DIGITS),
             row("keep", "Question.keep", name()),
             choice("type", "Question.slot_type"),
@@ -124,7 +132,7 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             otherwise("Question"),
         ],
     );
-    let phrases = one_or_more(TextFormat::Label.into(), limits::INTENT_PHRASES_MAX);
+    let phrases = one_or_more(text(limits::PHRASE_CHARS_MAX), limits::INTENT_PHRASES_MAX);
     page.nested(
         "Speech intent",
         "SpeechIntent",
