@@ -261,6 +261,7 @@ fn is_mutating(method: &MethodDescriptor) -> bool {
         "Fetch",
         "LogIn",
         "BeginLogIn",
+        "MatchSentences",
         "PreviewSpeech",
     ]
     .iter()

@@ -145,7 +145,8 @@ scopes! {
         "Admin/Apply", "Admin/Delete", "DocumentChanges/ChangeDocument",
         "Admin/RestoreVersion", "Alerts/SetAlertSettings",
         "FlowDrafts/DiscardFlowDraft", "FlowDrafts/PublishFlowDraft", "FlowDrafts/SaveFlowDraft",
-        "Flows/PreviewSpeech", "Flows/TestFlow", "Secrets/Remove", "Secrets/Set", "Sounds/Keep",
+        "Flows/MatchSentences", "Flows/PreviewSpeech", "Flows/TestFlow",
+        "Secrets/Remove", "Secrets/Set", "Sounds/Keep",
     ]
     /// Reads the whole configuration and its history.
     ConfigRead = "config:read" [

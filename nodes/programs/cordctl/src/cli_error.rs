@@ -91,6 +91,16 @@ pub enum CliError {
         /// The results in the requested output format, to be printed on stdout.
         data: String,
     },
+    /// A measurement has missed the target that the user set.
+    #[error("cordctl: {what}: {why}")]
+    BelowTarget {
+        /// The command that measured.
+        what: &'static str,
+        /// The target that was missed.
+        why: String,
+        /// The results in the requested output format, to be printed on stdout.
+        data: String,
+    },
     /// No node responded, or the cluster is temporarily unavailable.
     #[error("cordctl: {what}: {}\n{}\n{}", heading(*.answered), .tried.join("\n"), advice(*.answered))]
     Unreachable {
@@ -121,6 +131,7 @@ impl CliError {
             Self::Refused { .. }
             | Self::Incomplete { .. }
             | Self::ChecksFailed { .. }
+            | Self::BelowTarget { .. }
             | Self::Invalid { .. }
             | Self::StillReferenced(_)
             | Self::InvalidSimulation { .. }

@@ -42,6 +42,7 @@ impl_grpc_client! {
     v1::doctor_client::DoctorClient<Channel> => 4 * MIB,
     v1::erasure_client::ErasureClient<Channel> => 4 * MIB,
     v1::flow_drafts_client::FlowDraftsClient<Channel> => usize::MAX,
+    v1::flows_client::FlowsClient<Channel> => 4 * MIB,
     v1::history_client::HistoryClient<Channel> => 4 * MIB,
     v1::history_database_client::HistoryDatabaseClient<Channel> => 4 * MIB,
     v1::messages_client::MessagesClient<Channel> => 4 * MIB,

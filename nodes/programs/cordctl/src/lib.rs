@@ -57,7 +57,10 @@ pub fn run() -> ExitCode {
         .and_then(|runtime| runtime.block_on(Box::pin(command_dispatch::dispatch(args, &names))));
     let result = result.and_then(|text| write_stdout(&text));
     let Err(failure) = result else { return ExitCode::SUCCESS };
-    if let CliError::Invalid { data, .. } | CliError::ChecksFailed { data, .. } = &failure {
+    if let CliError::Invalid { data, .. }
+    | CliError::ChecksFailed { data, .. }
+    | CliError::BelowTarget { data, .. } = &failure
+    {
         // When the server rejects a configuration or a check fails, the structured reply still goes
         // to stdout, so that scripts using `-o json` can read the errors.
         let _ = write_stdout(data);

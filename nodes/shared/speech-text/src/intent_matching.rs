@@ -32,6 +32,12 @@ pub(crate) struct Ranking<'a> {
     pub(crate) alternative: Option<&'a str>,
     /// True if the caller need not confirm the best intent.
     pub(crate) is_certain: bool,
+    /// True if every keyword of the best intent's phrase occurs, if only weakly.
+    pub(crate) is_whole: bool,
+    /// True if the best intent itself is negated.
+    pub(crate) is_negated: bool,
+    /// True if any phrase that clearly occurs may be negated.
+    pub(crate) has_negation: bool,
 }
 
 /// An occurrence of a phrase.
@@ -40,6 +46,8 @@ struct Candidate<'a> {
     intent: &'a str,
     /// False if keywords are missing, far apart or only weakly similar.
     is_strong: bool,
+    /// False if keywords are missing.
+    is_whole: bool,
     polarity: Polarity,
     /// The lowest similarity of a keyword.
     similarity: Similarity,
@@ -85,6 +93,9 @@ pub(crate) fn rank<'a>(
         best: best.intent,
         alternative: rival.filter(|c| c.polarity != Polarity::Negated).map(|c| c.intent),
         is_certain: best.is_strong && rival.is_none() && !has_negation,
+        is_whole: best.is_whole,
+        is_negated: best.polarity == Polarity::Negated,
+        has_negation,
     })
 }
 
@@ -99,6 +110,7 @@ fn answer_candidates<'a>(
         Some(Candidate {
             intent: &intent.name,
             is_strong: answers.is_clear,
+            is_whole: true,
             polarity: Polarity::Affirmed,
             similarity: Similarity::Exact,
             positions: Vec::new(),
@@ -248,6 +260,7 @@ impl<'u> Utterance<'u> {
         Some(Candidate {
             intent,
             is_strong,
+            is_whole: is_complete,
             polarity: self.negations.polarity(&positions),
             similarity: found.iter().map(|(_, hit)| hit.similarity).min()?,
             positions,

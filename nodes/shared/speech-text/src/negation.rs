@@ -5,6 +5,7 @@
 
 use crate::{
     language::{Language, WordList},
+    stemming::stem,
     tokenizer::{Boundary, Word},
 };
 
@@ -28,6 +29,10 @@ const REJECTIONS: WordList = WordList(
     "want need about calling interested um wegen will möchte brauche darum хочу нужно нужен нужна \
      надо veux voudrais besoin",
 );
+
+/// The words that may precede the negation of a refusal, as in "please do not" and "anything but".
+const REFUSAL_OPENINGS: WordList =
+    WordList("no please do definitely anything everything other rather nein bitte нет только");
 
 pub(crate) fn is_negation(word: &str, language: Language) -> bool {
     WordList(match language {
@@ -130,6 +135,51 @@ impl<'a> Negations<'a> {
             .map(effect)
             .max()
             .unwrap_or(Polarity::Affirmed)
+    }
+
+    /// Returns true if this utterance may say the opposite of an `example` that resembles it, as
+    /// "I don't want to leave" does for "Please close my account".
+    pub(crate) fn contradict(&self, example: &Negations<'_>) -> bool {
+        if self.has_refusal() {
+            return !example.has_refusal();
+        }
+        let is_in_example = |word: &Word| {
+            let said = stem(&word.text, self.language);
+            !self.language.is_stop_word(&word.text)
+                && example.words.iter().any(|it| stem(&it.text, self.language) == said)
+        };
+        let negates_example = |negation: usize| {
+            (self.clause_words(negation))
+                .any(|index| self.governs(negation, index) && is_in_example(&self.words[index]))
+        };
+        example.positions.is_empty() && self.objections().any(negates_example)
+    }
+
+    /// Returns true if a negation is about the caller's wish or topic, as in "I don't need a refund",
+    /// or begins a clause, as in "not billing" and "don't cancel it".
+    fn has_refusal(&self) -> bool {
+        let has_free_word_order = !matches!(self.language, Language::English);
+        self.objections().any(|negation| {
+            let text = |index: usize| self.words[index].text.as_str();
+            let is_opening = self
+                .clause_words(negation)
+                .take_while(|it| *it < negation)
+                .all(|it| CONJUNCTIONS.contains(text(it)) || REFUSAL_OPENINGS.contains(text(it)));
+            let is_about_wish = self.clause_words(negation).any(|index| {
+                let is_in_reach = has_free_word_order || (negation..=negation + 2).contains(&index);
+                is_in_reach && REJECTIONS.contains(text(index))
+            });
+            is_opening || is_about_wish
+        })
+    }
+
+    /// Returns the positions of the negations that are neither a complaint nor a bare "no".
+    fn objections(&self) -> impl Iterator<Item = usize> {
+        self.positions.iter().copied().filter(|&negation| {
+            let is_alone = self.clause_words(negation).all(|it| self.positions.contains(&it));
+            let is_unsure = self.words.get(negation + 1).is_some_and(|next| next.text == "sure");
+            !is_alone && !is_unsure && !self.is_complaint(negation, &[])
+        })
     }
 
     fn clause_words(&self, position: usize) -> impl Iterator<Item = usize> {

@@ -1,15 +1,19 @@
 //! Turns an engine's text into the result of a recognition.
 
+use std::cell::Cell;
+
 use core_types::v1::{
-    RecognitionOutcome, RecognitionResult, SlotType, SpeechCommand, SpeechGrammar,
+    IntentExplanation, MatchReason, MeaningStatus, RecognitionOutcome, RecognitionResult,
+    SentenceMatch, SlotType, SpeechCommand, SpeechGrammar,
 };
 
 use crate::{
     commands::{agent_intent, find_command},
     hallucinations::{has_subtitle_sentence, is_filler, is_hallucination, without_annotations},
     hint_list::Echo,
-    intent_matching,
+    intent_decision::{decide, explain},
     language::Language,
+    meaning::{Meaning, topics},
     negation::is_negation,
     redaction::{has_card_data, redact_digits},
     repetition::{echo_or_insistence, first_repetition},
@@ -34,6 +38,8 @@ pub struct Heard<'a> {
     /// True if the engine has little confidence in the transcript, so that the caller must confirm
     /// the answer.
     pub is_doubtful: bool,
+    /// The scores of the transcript's [`meaning_input`], if an embeddings service is available.
+    pub meaning: Option<&'a Meaning>,
 }
 
 /// Matches a text with a grammar, as if an engine had recognised it without errors.
@@ -47,6 +53,52 @@ pub fn interpret(grammar: &SpeechGrammar, text: &str) -> RecognitionResult {
 /// clearly fits and is not negated. Invented text and an echo of the hints give `NO_SPEECH`, without
 /// any text.
 pub fn interpret_heard(grammar: &SpeechGrammar, heard: Heard<'_>) -> RecognitionResult {
+    interpret_with_reason(grammar, heard, &Cell::default())
+}
+
+/// Matches a typed sentence as [`interpret_heard`] does, and explains the result. `meaning` has the
+/// scores, or the status and the message that say why there are none.
+pub fn match_sentence(
+    grammar: &SpeechGrammar,
+    text: &str,
+    meaning: Result<Option<&Meaning>, (MeaningStatus, &str)>,
+) -> SentenceMatch {
+    let (status, error) = meaning.err().unwrap_or((MeaningStatus::Used, ""));
+    let (meaning, reason) = (meaning.unwrap_or_default(), Cell::default());
+    let result =
+        interpret_with_reason(grammar, Heard { text, is_doubtful: false, meaning }, &reason);
+
+    let is_about_intents = result.outcome() != RecognitionOutcome::NoSpeech
+        && result.command() == SpeechCommand::Unspecified
+        && Answer::from_intent(&result.intent).is_none()
+        && meaning_input(grammar, text).is_some();
+    let explanation = reason.get().filter(|_| is_about_intents).map(|reason| IntentExplanation {
+        meaning: status.into(),
+        meaning_error: error.to_owned(),
+        ..explain(grammar, reason, meaning)
+    });
+    SentenceMatch { recognition: Some(result), explanation }
+}
+
+/// Returns the text whose embedding an utterance needs, with long numbers redacted. Returns `None`
+/// if its meaning cannot change the result, as for a plain yes in a confirmation.
+pub fn meaning_input(grammar: &SpeechGrammar, text: &str) -> Option<String> {
+    topics(grammar).next()?;
+    let language = Language::from_code(&grammar.language);
+    let speech = without_annotations(truncate(text, MAX_UTTERANCE_CHARS));
+    let words: Vec<Word> = words(&speech, language).take(MAX_UTTERANCE_WORDS).collect();
+    let request =
+        if grammar.offered_answer.is_empty() { &words[..] } else { after_answer(&words, language) };
+    let has_request = !request.is_empty() && !is_filler(request);
+    has_request.then(|| redact_digits(&speech, &grammar.language).trim().to_owned())
+}
+
+/// Sets `reason` if the utterance is compared with intents.
+fn interpret_with_reason(
+    grammar: &SpeechGrammar,
+    heard: Heard<'_>,
+    reason: &Cell<Option<MatchReason>>,
+) -> RecognitionResult {
     let language = Language::from_code(&grammar.language);
     let examined = truncate(heard.text, MAX_UTTERANCE_CHARS);
     let speech = without_annotations(examined);
@@ -55,7 +107,7 @@ pub fn interpret_heard(grammar: &SpeechGrammar, heard: Heard<'_>) -> Recognition
     if is_hallucination(examined) || has_subtitle_sentence(&speech, &words) {
         // An impatient caller repeats a word just as an engine in a decoding loop does.
         let once = first_repetition(&speech, &words)
-            .map(|text| interpret_heard(grammar, Heard { text, is_doubtful: true }));
+            .map(|text| interpret_heard(grammar, Heard { text, is_doubtful: true, ..heard }));
         let is_answer = |result: &RecognitionResult| {
             result.outcome() != RecognitionOutcome::NoMatch && result.value.is_empty()
         };
@@ -70,6 +122,8 @@ pub fn interpret_heard(grammar: &SpeechGrammar, heard: Heard<'_>) -> Recognition
         grammar,
         language,
         speech: &speech,
+        meaning: heard.meaning,
+        reason,
         // The ignored part may hold a negation or more digits.
         is_complete: examined.len() == heard.text.len() && words.len() < MAX_UTTERANCE_WORDS,
         is_doubtful: heard.is_doubtful || echo == Echo::Possible,
@@ -87,6 +141,8 @@ struct Utterance<'a> {
     grammar: &'a SpeechGrammar,
     language: Language,
     speech: &'a str,
+    meaning: Option<&'a Meaning>,
+    reason: &'a Cell<Option<MatchReason>>,
     is_complete: bool,
     is_doubtful: bool,
 }
@@ -219,12 +275,11 @@ impl Utterance<'_> {
         if words.is_empty() {
             return None;
         }
-        let ranking = intent_matching::rank(&self.grammar.intents, words, self.language)?;
-        Some(RecognitionResult {
-            intent: ranking.best.to_owned(),
-            alternative: ranking.alternative.unwrap_or_default().to_owned(),
-            ..matched(ranking.is_certain)
-        })
+        let decision = decide(self.grammar, words, self.language, self.meaning);
+        self.reason.set(Some(decision.reason));
+        let result = matched(decision.is_certain());
+        let (intent, alternative) = (decision.intent, decision.alternative);
+        (!intent.is_empty()).then_some(RecognitionResult { intent, alternative, ..result })
     }
 }
 

@@ -10,6 +10,7 @@
 //! - `import_preview` runs a whole import for the web application, whose user can correct the
 //!   column mapping.
 //! - `phone_list` reads the contact lists of campaigns and do-not-call lists.
+//! - `sentence_list` reads the test sentences of a speech menu.
 //! - `text_encoding` decodes text files.
 
 mod caller_id_checks;
@@ -27,6 +28,7 @@ mod import_preview;
 mod known_exports;
 pub mod phone_list;
 mod row_names;
+mod sentence_list;
 mod spreadsheet_table;
 #[cfg(test)]
 mod tests;
@@ -42,6 +44,7 @@ pub use column_mapping::ColumnChoice;
 pub use existing_documents::ExistingDocuments;
 pub use import_drafts::{ImportDrafts, drafts};
 pub use import_preview::{ImportOptions, ImportPreview, preview};
+pub use sentence_list::TestSentence;
 pub use spreadsheet_table::SpreadsheetTable;
 
 /// The type of data that an imported file contains.

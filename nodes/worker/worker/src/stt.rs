@@ -14,6 +14,7 @@ mod doctor_checks;
 mod embeddings;
 mod error;
 mod http_engine;
+mod menu_cache;
 mod metrics;
 mod recognition;
 mod response;

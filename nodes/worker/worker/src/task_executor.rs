@@ -167,6 +167,10 @@ impl TaskExecutor {
             self.history.as_ref().map(|_| WorkerCapability::Database),
             self.recordings.as_ref().map(|_| WorkerCapability::Recordings),
             self.stt.as_ref().map(|_| WorkerCapability::Stt),
+            self.stt
+                .as_ref()
+                .filter(|it| it.has_embeddings())
+                .map(|_| WorkerCapability::Embeddings),
             self.stt.as_ref().and(self.history.as_ref()).map(|_| WorkerCapability::Transcription),
         ];
         let capabilities = capabilities.into_iter().flatten().map(i32::from).collect();
@@ -378,6 +382,11 @@ impl TaskExecutor {
             Request::Recognize(request, responder) => {
                 let stt = self.stt.as_ref().ok_or_else(|| unsupported("speech recognition"))?;
                 responder.reply(Box::pin(stt.recognize(request)).await?)
+            }
+            Request::MatchSentences(task, responder) => {
+                let stt = self.stt.as_ref().ok_or_else(|| unsupported("matching by meaning"))?;
+                let request = task.request.unwrap_or_default();
+                responder.reply(Box::pin(stt.match_sentences(request)).await?)
             }
             Request::DecodeAudio(file, responder) => {
                 let decoded = spawn_blocking(move || speech::audio_file::decode(&file)).await;

@@ -49,6 +49,8 @@ declare_tasks! {
     // A worker gives its STT engines 6 seconds, and a gateway waits for 7.
     Recognize(RecognizeRequest) -> (output.Recognition: RecognitionResult)
         => TaskProperties::new("speech_recognition", WorkerCapability::Stt).budget(Budget::Recognition).timeout_ms(6_500);
+    MatchSentences(Box<MatchSentencesTask>) -> (output.SentenceMatches: MatchSentencesResponse)
+        => TaskProperties::new("sentence_matching", WorkerCapability::Embeddings).timeout_s(30);
     DecodeAudio(Bytes) -> (output.Audio: Vec<u8>) => basic("audio_decoding").timeout_s(300);
 
     VoicemailEmail(VoicemailEmailTask) -> () => EMAIL;

@@ -237,6 +237,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Flows/TestFlow", json!({ "flow": "zebra-flow" })),
         ("Flows/TestFlow", apply("kind: Flow\nname: own\nsteps: [{ queue: nowhere }]")),
         ("Flows/TestFlow", apply("kind: Flow\nname: own\ntenant: main\nsteps: [{ flow: no }]")),
+        ("Flows/MatchSentences", json!({})),
         ("Flows/PreviewSpeech", json!({})),
         ("FlowDrafts/ListFlowDrafts", json!({})),
         ("FlowDrafts/GetFlowDraft", json!({ "flow": "zebra-flow" })),

@@ -2,8 +2,8 @@
 
 use prost::Message as _;
 use proto::v1::{
-    CommandId, HearAudio, NotLeader, Order, Orders, Outcome, Rejection, RejectionCode, WatchReply, order::LegInstruction, outcome,
-    watch_reply::Kind,
+    CommandId, HearAudio, NotLeader, Order, Orders, Outcome, Rejection, RejectionCode, WatchReply,
+    order::LegInstruction, outcome, watch_reply::Kind,
 };
 
 /// Maximum number of leg orders (the desired states of call legs) in one message to a gateway.

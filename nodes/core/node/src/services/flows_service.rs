@@ -1,17 +1,20 @@
 //! The `Flows` gRPC service, which simulates calls through unsaved IVR flows and synthesises unsaved
-//! prompts for the IVR editor.
+//! prompts for the IVR editor. It also matches typed sentences with speech menus.
 
 use std::sync::Arc;
 
-use api_types::worker_tasks::{Budget, SynthesizeSpeech, TaskRequest};
+use api_types::worker_tasks::{Budget, MatchSentences, SynthesizeSpeech, TaskRequest};
 use config::{ConfigSubmitter, DocumentStore, limits::PROMPT_CHARS_MAX};
+use futures::future::join_all;
+use prost::Message as _;
 use proto::v1::{
-    FlowTestEvent, FlowTestInput, PreviewSpeechRequest, SpeechTask, TaskPriority, TestFlowReply,
-    TestFlowRequest, WorkerCapability, flows_server,
+    FlowTestEvent, FlowTestInput, MatchSentencesRequest, MatchSentencesResponse,
+    MatchSentencesTask, MeaningStatus, PreviewSpeechRequest, SentenceMatch, SpeechTask,
+    TaskPriority, TestFlowReply, TestFlowRequest, WorkerCapability, flows_server,
 };
 use simulator::what_if_analysis::{
     FlowWait, IvrTestCall, IvrTraceEntry, IvrTraceEvent, SENTENCE_CHARS_MAX, add_test_number,
-    walk_flow,
+    match_by_phrases, walk_flow,
 };
 use tonic::{Request, Response, Status};
 
@@ -35,6 +38,13 @@ const INPUT_ITEMS_MAX: usize = 32;
 const NAME_BYTES_MAX: usize = 64;
 /// Maximum length of a variable's value.
 const VALUE_CHARS_MAX: usize = 256;
+/// Maximum number of sentences in a `MatchSentences` request.
+const SENTENCES_MAX: usize = 100;
+/// Maximum size of its grammar in bytes, which is twice that of the largest valid menu.
+const GRAMMAR_BYTES_MAX: usize = 256 << 10;
+
+/// The sentences of a test call that have been matched as in a real call.
+type Matches = Vec<(MatchSentencesRequest, SentenceMatch)>;
 
 /// The implementation of the `Flows` gRPC service.
 pub(crate) struct FlowsService {
@@ -49,6 +59,32 @@ impl FlowsService {
     pub(crate) fn new(shards: ShardRouter, dispatcher: TaskDispatcher) -> Self {
         Self { shards, dispatcher, simulations: ConfigValidationLimiter::default() }
     }
+
+    /// Runs work that keeps a core busy.
+    async fn run_limited<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Status> {
+        let permit = self.simulations.acquire().await.map_err(|_| {
+            Status::resource_exhausted("another IVR flow is being tested; try again")
+        })?;
+        permit.run(work).await
+    }
+
+    /// Matches sentences on a worker that has an embeddings service, or else by their phrases.
+    async fn match_like_a_call(
+        &self,
+        tenant: &str,
+        request: MatchSentencesRequest,
+    ) -> Result<MatchSentencesResponse, Status> {
+        let task = MatchSentencesTask { tenant: tenant.to_owned(), request: Some(request.clone()) };
+        let (status, error) = match self.dispatcher.run(MatchSentences(Box::new(task))).await {
+            Ok(response) => return Ok(response),
+            Err(WorkerTaskError::NotConfigured(_)) => (MeaningStatus::NotConfigured, String::new()),
+            Err(error) => (MeaningStatus::Failed, error.to_string()),
+        };
+        self.run_limited(move || match_by_phrases(&request, status, &error)).await
+    }
 }
 
 #[tonic::async_trait]
@@ -57,20 +93,52 @@ impl flows_server::Flows for FlowsService {
         &self,
         request: Request<TestFlowRequest>,
     ) -> Result<Response<TestFlowReply>, Status> {
-        let tenant = TenantScope::of(&request)?.record_name().unwrap_or_default().to_owned();
+        let scope = TenantScope::of(&request)?;
+        let tenant = scope.record_name().unwrap_or_default().to_owned();
+        let share = scope.tenant_or_default().display_name().to_owned();
         let request = request.into_inner();
         check_limits(&request)?;
-        let permit = self.simulations.acquire().await.map_err(|_| {
-            Status::resource_exhausted("another IVR flow is being tested; try again")
-        })?;
         let read = |directory: &Directory| {
             directory.identity()?;
             Some((directory.cluster_version(), Arc::clone(directory.document_store())))
         };
         let stored = self.shards.queries().read_local_directory(read).await.flatten();
         let (cluster_version, stored) = stored.ok_or_else(not_loaded_status)?;
-        let simulation = move || simulate(&stored, cluster_version, &tenant, request);
-        permit.run(simulation).await?.map(Response::new)
+
+        // A simulation cannot wait for a worker, so it is repeated with the worker's results. Each
+        // round settles at least the first open sentence.
+        let uses_meaning = !matches!(
+            self.dispatcher.check(WorkerCapability::Embeddings, TaskPriority::Background),
+            Err(WorkerTaskError::NotConfigured(_))
+        );
+        let mut matches = Matches::new();
+        loop {
+            let (stored, tenant) = (Arc::clone(&stored), tenant.clone());
+            let (request, known) = (request.clone(), matches.clone());
+            let simulation = move || simulate(&stored, cluster_version, &tenant, request, known);
+            let (reply, pending) = self.run_limited(simulation).await??;
+            if pending.is_empty() || !uses_meaning {
+                return Ok(Response::new(reply));
+            }
+            let mut tasks = Vec::new();
+            for request in &pending {
+                tasks.push(self.match_like_a_call(&share, request.clone()));
+            }
+            let responses = join_all(tasks).await;
+            for (request, response) in pending.into_iter().zip(responses) {
+                matches.push((request, response?.matches.pop().unwrap_or_default()));
+            }
+        }
+    }
+
+    async fn match_sentences(
+        &self,
+        request: Request<MatchSentencesRequest>,
+    ) -> Result<Response<MatchSentencesResponse>, Status> {
+        let tenant = TenantScope::of(&request)?.tenant_or_default().display_name().to_owned();
+        let request = request.into_inner();
+        check_sentences(&request).map_err(Status::invalid_argument)?;
+        self.match_like_a_call(&tenant, request).await.map(Response::new)
     }
 
     type PreviewSpeechStream = AudioChunkStream;
@@ -141,19 +209,40 @@ fn check_limits(request: &TestFlowRequest) -> Result<(), Status> {
     Err(Status::invalid_argument(problem))
 }
 
+fn check_sentences(request: &MatchSentencesRequest) -> Result<(), String> {
+    match &request.grammar {
+        None => Err("grammar is required".to_owned()),
+        Some(grammar) if grammar.encoded_len() > GRAMMAR_BYTES_MAX => Err(format!(
+            "grammar is larger than {} KiB; use fewer phrases",
+            GRAMMAR_BYTES_MAX >> 10
+        )),
+        Some(_) if request.sentences.len() > SENTENCES_MAX => {
+            Err(format!("a request can have at most {SENTENCES_MAX} sentences; send several"))
+        }
+        Some(_) if request.sentences.iter().any(|it| it.chars().count() > SENTENCE_CHARS_MAX) => {
+            Err(format!("a sentence can have at most {SENTENCE_CHARS_MAX} characters"))
+        }
+        Some(_) => Ok(()),
+    }
+}
+
 /// Applies the request's files to a copy of the configuration, and runs the test call in a
-/// temporary state machine that has only the documents of `tenant`.
+/// temporary state machine that has only the documents of `tenant`. Also returns the sentences whose
+/// meaning is missing from `matches`.
 fn simulate(
     stored: &DocumentStore,
     cluster_version: u32,
     tenant: &str,
     request: TestFlowRequest,
-) -> Result<TestFlowReply, Status> {
+    matches: Matches,
+) -> Result<(TestFlowReply, Vec<MatchSentencesRequest>), Status> {
     let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from } = request;
     let author = ConfigSubmitter::Tenant(tenant.to_owned());
     let plan = match config::check_as(&author, stored, cluster_version, &files) {
         Ok(plan) => plan,
-        Err(errors) => return Ok(TestFlowReply { errors, ..TestFlowReply::default() }),
+        Err(errors) => {
+            return Ok((TestFlowReply { errors, ..TestFlowReply::default() }, Vec::new()));
+        }
     };
     let mut store = stored.clone();
     for document in plan.upserts {
@@ -174,8 +263,8 @@ fn simulate(
     let caller = if caller.is_empty() { "anonymous".to_owned() } else { caller };
     let forwarded_from =
         config::e164_number(&store, tenant, &forwarded_from).unwrap_or(forwarded_from);
-    let call = IvrTestCall { number, caller, caller_normal, forwarded_from, at };
-    let walk = walk_flow(documents, call, inputs)
+    let call = IvrTestCall { number, caller, caller_normal, forwarded_from, at, matches };
+    let mut walk = walk_flow(documents, call, inputs)
         .map_err(|rejection| Status::failed_precondition(rejection.to_string()))?;
     let (awaits, current_step) = walk.progress.waiting.map_or(("", None), |(wait, step)| {
         let awaits = match wait {
@@ -186,7 +275,8 @@ fn simulate(
         };
         (awaits, Some(step))
     });
-    Ok(TestFlowReply {
+    let pending = walk.trace.iter_mut().filter_map(|it| it.pending_match.take()).collect();
+    let reply = TestFlowReply {
         errors: Vec::new(),
         events: walk.trace.into_iter().map(event_to_proto).collect(),
         steps: walk.progress.steps,
@@ -194,7 +284,8 @@ fn simulate(
         current_step,
         variables: walk.progress.variables,
         accepts_speech: walk.accepts_speech,
-    })
+    };
+    Ok((reply, pending))
 }
 
 fn event_to_proto(entry: IvrTraceEntry) -> FlowTestEvent {
@@ -210,7 +301,7 @@ fn event_to_proto(entry: IvrTraceEntry) -> FlowTestEvent {
         }
         IvrTraceEvent::DigitsSent(keys) => event("dtmf", keys),
         IvrTraceEvent::Said { text, recognition } => {
-            FlowTestEvent { recognition, ..event("speech", text) }
+            FlowTestEvent { recognition, explanation: entry.explanation, ..event("speech", text) }
         }
         IvrTraceEvent::InputTimeout => event("timeout", String::new()),
         IvrTraceEvent::Waited => event("wait", String::new()),
@@ -252,7 +343,8 @@ mod tests {
         let plan = config::check(&DocumentStore::default(), acd::LATEST_VERSION, &file(STORED));
         let stored = plan.expect("the configuration is valid").upserts.into_iter().collect();
         check_limits(&request)?;
-        simulate(&stored, acd::LATEST_VERSION, tenant, request)
+        simulate(&stored, acd::LATEST_VERSION, tenant, request, Matches::new())
+            .map(|(reply, _)| reply)
     }
 
     /// Returns the last event of a test call in the tenant `main`, or the input that it waits for.

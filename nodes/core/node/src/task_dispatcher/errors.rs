@@ -121,6 +121,9 @@ const fn missing_configuration(capability: WorkerCapability) -> &'static str {
         WorkerCapability::Stt => {
             "speech recognition needs a worker with --stt-url or --stt-command"
         }
+        WorkerCapability::Embeddings => {
+            "matching by meaning needs a worker with --stt-embeddings-url"
+        }
         WorkerCapability::Transcription => {
             "transcription needs a worker with --database, and with --stt-url or --stt-command"
         }

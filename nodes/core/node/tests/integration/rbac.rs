@@ -298,6 +298,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
             "Cluster/MoveTenant",
             "Sounds/Keep",
             "Flows/TestFlow",
+            "Flows/MatchSentences",
             "Flows/PreviewSpeech",
             "FlowDrafts/ListFlowDrafts",
             "FlowDrafts/GetFlowDraft",

@@ -9,8 +9,9 @@ use acd::{
 };
 use core_types::v1::{
     AdvanceClock, AttachGateway, ConfirmLeg, EndAnnouncement, EndLeg, EndRecording, EndVoiceBot,
-    FlowTestInput, HearAudio, Number, OfferCall, PressDigits, RecognitionResult, RecognizeSpeech,
-    RecordingEnd, ReportHttpLookup, ReportSpeech, SetClusterVersion, command::Kind,
+    FlowTestInput, HearAudio, IntentExplanation, MatchSentencesRequest, MatchSentencesResponse,
+    MeaningStatus, Number, OfferCall, PressDigits, RecognitionResult, RecognizeSpeech,
+    RecordingEnd, ReportHttpLookup, ReportSpeech, SentenceMatch, SetClusterVersion, command::Kind,
     play_audio::Announcement,
 };
 
@@ -45,6 +46,8 @@ pub struct IvrTestCall {
     pub forwarded_from: String,
     /// Start of the call in Unix milliseconds.
     pub at: Timestamp,
+    /// The results of the `pending_match` requests of earlier runs of this call.
+    pub matches: Vec<(MatchSentencesRequest, SentenceMatch)>,
 }
 
 /// The state of a test call that is advanced one input at a time.
@@ -65,6 +68,11 @@ pub struct IvrTraceEntry {
     pub after_ms: u64,
     /// What happened in this step.
     pub event: IvrTraceEvent,
+    /// For a sentence that was compared with intents, the reasons for the result.
+    pub explanation: Option<IntentExplanation>,
+    /// Set if a sentence was matched only by phrases, although its meaning may matter. To get what a
+    /// real call would, add the request's result to [`IvrTestCall::matches`] and run the call again.
+    pub pending_match: Option<MatchSentencesRequest>,
 }
 
 /// The kind of a [`IvrTraceEntry`].
@@ -126,6 +134,7 @@ struct IvrFlowSimulator {
     recording: Option<u32>,
     /// The utterance that the flow listens for, if any.
     recognition: Option<Box<RecognizeSpeech>>,
+    matches: Vec<(MatchSentencesRequest, SentenceMatch)>,
     ringing: Vec<(u32, String)>,
     /// Whether the dialled number rings a specific agent before its queue.
     direct: bool,
@@ -191,6 +200,19 @@ pub fn walk_flow(
     Ok(IvrWalk { trace: simulation.trace, progress, accepts_speech: false })
 }
 
+/// Matches sentences without an embeddings service. `status` and `error` say why there is none.
+pub fn match_by_phrases(
+    request: &MatchSentencesRequest,
+    status: MeaningStatus,
+    error: &str,
+) -> MatchSentencesResponse {
+    let matches = request.grammar.iter().flat_map(|grammar| {
+        let sentences = request.sentences.iter();
+        sentences.map(move |it| speech_text::match_sentence(grammar, it, Err((status, error))))
+    });
+    MatchSentencesResponse { matches: matches.collect() }
+}
+
 /// The result of one step of the simulation.
 enum StepOutcome {
     Advanced,
@@ -201,7 +223,7 @@ enum StepOutcome {
 
 impl IvrFlowSimulator {
     fn start(documents: Vec<Document>, test_call: IvrTestCall) -> Result<Self, CommandRejection> {
-        let IvrTestCall { number, caller, caller_normal, forwarded_from, at } = test_call;
+        let IvrTestCall { number, caller, caller_normal, forwarded_from, at, matches } = test_call;
         let direct = documents
         .iter()
         .any(|document| matches!(document, Document::Number(it) if it.name == number && !it.agent.is_empty()));
@@ -216,6 +238,7 @@ impl IvrFlowSimulator {
             is_prompted: true,
             recording: None,
             recognition: None,
+            matches,
             ringing: Vec::new(),
             direct,
             end_reason: None,
@@ -353,8 +376,23 @@ impl IvrFlowSimulator {
         let Some(order) = self.recognition.take() else {
             return self.add_trace_entry(IvrTraceEvent::Said { text, recognition: None });
         };
-        let result = Some(speech_text::interpret(&order.grammar.unwrap_or_default(), &text));
-        self.add_trace_entry(IvrTraceEvent::Said { text, recognition: result.clone() });
+        let grammar = order.grammar.unwrap_or_default();
+        let has_meaning = speech_text::meaning_input(&grammar, &text).is_some();
+        let request =
+            MatchSentencesRequest { grammar: Some(grammar), sentences: vec![text.clone()] };
+        let known = self.matches.iter().find(|(it, _)| *it == request).map(|(_, it)| it.clone());
+        let is_pending = has_meaning && known.is_none();
+        let by_phrases =
+            || match_by_phrases(&request, MeaningStatus::NotConfigured, "").matches.pop();
+        let SentenceMatch { recognition: result, explanation } =
+            known.or_else(by_phrases).unwrap_or_default();
+
+        self.trace.push(IvrTraceEntry {
+            after_ms: self.now - self.started_at,
+            event: IvrTraceEvent::Said { text, recognition: result.clone() },
+            explanation,
+            pending_match: is_pending.then_some(request),
+        });
         let report =
             ReportSpeech { call: CALL, leg: CALLER, owner_epoch: 0, number: order.number, result };
         let _ = self.apply(Kind::ReportSpeech(report));
@@ -378,7 +416,8 @@ impl IvrFlowSimulator {
     }
 
     fn add_trace_entry(&mut self, event: IvrTraceEvent) {
-        self.trace.push(IvrTraceEntry { after_ms: self.now - self.started_at, event });
+        let after_ms = self.now - self.started_at;
+        self.trace.push(IvrTraceEntry { after_ms, event, explanation: None, pending_match: None });
     }
 
     fn apply(&mut self, command: Command) -> Result<(), CommandRejection> {

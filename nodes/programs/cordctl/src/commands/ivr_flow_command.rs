@@ -1,24 +1,30 @@
 //! Implements `cordctl flow`, which shows an IVR flow as a tree, reports its statistics,
-//! simulates a call through it, or manages its draft.
+//! simulates a call through it, tests its speech menus, or manages its draft.
 
 mod caller_inputs;
 mod flow_drafts;
+mod menu_test;
+mod menu_test_report;
+mod sentence_matching;
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use clap::Subcommand;
-use config::ConfigSubmitter;
+use clap::{Args, Subcommand};
+use config::{ConfigSubmitter, DocumentStore};
 use proto::v1::{
-    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, GetStatusRequest, Question,
-    RecognitionResult, Speech, action, admin_client::AdminClient, document, flow_step, record,
-    target,
+    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, FlowTestInput,
+    GetStatusRequest, IntentExplanation, Question, RecognitionResult, Speech, action,
+    admin_client::AdminClient, document, flow_step, record, target,
 };
 use serde::Serialize;
 use simulator::what_if_analysis::{
     IvrTestCall, IvrTraceEntry, IvrTraceEvent, add_test_number, simulate_flow,
 };
 
-use self::caller_inputs::CallerInputs;
+use self::{
+    caller_inputs::CallerInputs,
+    sentence_matching::{format_scores, match_sentences, missing_meaning},
+};
 use super::{config_files, record_stream::RecordStream, simulate_command::simulation_config};
 use crate::{
     cli_error::CliError,
@@ -82,6 +88,9 @@ pub(crate) enum FlowCommand {
     ///
     /// - `recognition`: For `says` at a step that accepts speech, the `outcome` (`match`,
     ///   `uncertain`, `no-match` or `no-speech`), and the `intent`, `alternative` and `digits`.
+    ///
+    /// - `explanation`: For a sentence that was compared with intents, whether its `meaning` was
+    ///   `used`, the `reason` for the outcome, the best `scores`, and the thresholds.
     Try {
         /// Flow name, or the phone number that the simulated caller dials.
         name: String,
@@ -97,16 +106,49 @@ pub(crate) enum FlowCommand {
         at: Option<TimeArg>,
         #[command(flatten)]
         inputs: CallerInputs,
-        /// Include the configuration documents in this file in the simulation, without applying
-        /// them to the cluster.
-        #[arg(short, long, value_name = "FILE")]
-        file: Vec<PathBuf>,
-        /// Use the flow's unpublished draft instead of the live flow.
-        #[arg(long, conflicts_with = "file")]
-        draft: bool,
+        #[command(flatten)]
+        source: FlowSource,
     },
+    /// Measure how well a speech menu understands a spreadsheet of sentences.
+    ///
+    /// The sentences are matched exactly as in a call, including matching by meaning, but no
+    /// speech-to-text engine is involved. The report shows the accuracy, the results of each intent,
+    /// the intents that are confused, and the sentences that went wrong.
+    ///
+    /// JSON output is an object with these fields:
+    ///
+    /// - `flow`, `step`: The menu that was tested.
+    ///
+    /// - `meaning`: `used`, or `not-configured` if only the phrases were matched.
+    ///
+    /// - `accuracy`: The share of sentences, from 0 to 1, that were routed to their intent without a
+    ///   confirmation, or were rejected because they are out of scope.
+    ///
+    /// - `covered`, `out_of_scope`, `intents`: The number of `sentences` with an intent, without one,
+    ///   and of each intent, and how many were `routed_correctly`, `confirmed_correctly`,
+    ///   `routed_wrongly`, `confirmed_wrongly` and `rejected`.
+    ///
+    /// - `confusions`: How many `sentences` of each `expected` intent got another `intent`.
+    ///
+    /// - `unknown_intents`: The file's intents that the menu lacks. They count as out of scope.
+    ///
+    /// - `results`: Each sentence with its `action` (`routed`, `confirmed` or `rejected`), `intent`
+    ///   and `explanation`.
+    Test(menu_test::MenuTestArgs),
     #[command(subcommand)]
     Draft(flow_drafts::DraftCommand),
+}
+
+// The options that choose the version of a flow. A doc comment would replace the commands' help.
+#[derive(Debug, Args)]
+pub(crate) struct FlowSource {
+    /// Include the configuration documents in this file in the simulation, without applying
+    /// them to the cluster.
+    #[arg(short, long, value_name = "FILE")]
+    file: Vec<PathBuf>,
+    /// Use the flow's unpublished draft instead of the live flow.
+    #[arg(long, conflicts_with = "file")]
+    draft: bool,
 }
 
 pub(crate) const EXAMPLES: &str = "\
@@ -114,6 +156,7 @@ cordctl flow show front
 cordctl flow try front --at sunday --dtmf 1             # simulate a Sunday caller who presses 1
 cordctl flow try front -f menu.yaml --caller +493012345
 cordctl flow try front --say billing --say yes          # speak, then confirm
+cordctl flow test front sentences.csv                   # measure the speech menu
 cordctl flow stats front --from monday
 cordctl flow draft list
 cordctl flow draft show front
@@ -126,9 +169,10 @@ struct FlowEventView {
     event: &'static str,
     what: String,
     recognition: Option<RecognitionResult>,
+    explanation: Option<IntentExplanation>,
 }
 
-impl_to_json! { FlowEventView => after_ms, event, what, recognition: OmitEmpty }
+impl_to_json! { FlowEventView => after_ms, event, what, recognition: OmitEmpty, explanation: OmitEmpty }
 
 impl_to_json! { RecognitionResult as it =>
     outcome = recognition_outcome_name(it.outcome()), intent: Nullable, alternative: Nullable,
@@ -152,25 +196,9 @@ pub(crate) async fn run(
             show_statistics(&name, from.past_ms(&zone), cluster, output).await
         }
         FlowCommand::Draft(command) => flow_drafts::run(command, cluster, output).await,
-        FlowCommand::Try { name, caller, forwarded_from, at, inputs, file, draft } => {
-            let current = simulation_config::fetch_current(cluster).await?;
-            let files =
-                if file.is_empty() { Vec::new() } else { config_files::read("flow try", &file)? };
-
-            // Even without files, this adds the countries' dialling rules, which nodes do not send.
-            let author = ConfigSubmitter::Cluster;
-            let mut documents =
-                simulation_config::apply_files("flow try", &author, &current, &files)?;
-            let (tenant, is_number) = if draft {
-                let (tenant, files) = flow_drafts::files(name.clone(), cluster).await?;
-                let author = ConfigSubmitter::Tenant(tenant.clone());
-                documents =
-                    simulation_config::apply_files("flow try", &author, &documents, &files)?;
-                (tenant, false)
-            } else {
-                find_tenant(&name, &documents)?
-            };
-            let store: config::DocumentStore = documents.into_iter().collect();
+        FlowCommand::Test(args) => Box::pin(menu_test::run(args, cluster, output)).await,
+        FlowCommand::Try { name, caller, forwarded_from, at, inputs, source } => {
+            let (store, tenant, is_number) = source.load("flow try", &name, cluster).await?;
             let mut documents =
                 simulation_config::for_shard(&config::effective_documents(&store, &tenant));
             let number = if is_number { None } else { add_test_number(&mut documents, &name) };
@@ -184,14 +212,9 @@ pub(crate) async fn run(
                 forwarded_from: config::e164_number(&store, &tenant, &forwarded_from)
                     .unwrap_or(forwarded_from),
                 at: at.unwrap_or_else(now_ms),
+                matches: Vec::new(),
             };
-            let events =
-                simulate_flow(documents, test_call, inputs.0.into()).map_err(|rejection| {
-                    CliError::InvalidSimulation {
-                        what: "flow try",
-                        errors: vec![rejection.to_string()],
-                    }
-                })?;
+            let events = simulate(&documents, test_call, &inputs.0, cluster).await?;
             let events: Vec<FlowEventView> = events.into_iter().map(FlowEventView::from).collect();
             output.show(&events.to_json(), |page| {
                 let row = |it: &FlowEventView| [text_cell(format_duration(it.after_ms)), state_cell(it.event_label()), text_cell(it.details())];
@@ -205,9 +228,64 @@ pub(crate) async fn run(
     }
 }
 
+impl FlowSource {
+    /// Returns the configuration to simulate, the tenant that has the IVR flow or phone number
+    /// `name`, and whether it is a phone number.
+    async fn load(
+        &self,
+        what: &'static str,
+        name: &str,
+        cluster: &mut ClusterConnection,
+    ) -> Result<(DocumentStore, String, bool), CliError> {
+        let current = simulation_config::fetch_current(cluster).await?;
+        let files =
+            if self.file.is_empty() { Vec::new() } else { config_files::read(what, &self.file)? };
+
+        // Even without files, this adds the countries' dialling rules, which nodes do not send.
+        let author = ConfigSubmitter::Cluster;
+        let mut documents = simulation_config::apply_files(what, &author, &current, &files)?;
+        let (tenant, is_number) = if self.draft {
+            let (tenant, files) = flow_drafts::files(what, name.to_owned(), cluster).await?;
+            let author = ConfigSubmitter::Tenant(tenant.clone());
+            documents = simulation_config::apply_files(what, &author, &documents, &files)?;
+            (tenant, false)
+        } else {
+            find_tenant(what, name, &documents)?
+        };
+        Ok((documents.into_iter().collect(), tenant, is_number))
+    }
+}
+
+/// Simulates the call. It is repeated until the cluster has matched each of its sentences.
+async fn simulate(
+    documents: &[simulator::what_if_analysis::Document],
+    mut call: IvrTestCall,
+    inputs: &[FlowTestInput],
+    cluster: &mut ClusterConnection,
+) -> Result<Vec<IvrTraceEntry>, CliError> {
+    let what = "flow try";
+    loop {
+        let events = simulate_flow(documents.to_vec(), call.clone(), inputs.to_vec().into());
+        let mut events = events.map_err(|rejection| CliError::InvalidSimulation {
+            what,
+            errors: vec![rejection.to_string()],
+        })?;
+        let Some(request) = events.iter_mut().find_map(|it| it.pending_match.take()) else {
+            if let Some(why) =
+                events.iter().flat_map(|it| &it.explanation).find_map(missing_meaning)
+            {
+                eprintln!("note: {}", sanitize(&why));
+            }
+            return Ok(events);
+        };
+        let found = match_sentences(what, &request, cluster).await?.pop();
+        call.matches.push((request, found.unwrap_or_default()));
+    }
+}
+
 /// Returns the tenant that has the phone number or IVR flow `name`, and whether it is a phone number.
 /// If several tenants have the flow, the default tenant's is used.
-fn find_tenant(name: &str, documents: &[Document]) -> Result<(String, bool), CliError> {
+fn find_tenant(what: &str, name: &str, documents: &[Document]) -> Result<(String, bool), CliError> {
     let is_number = |document: &&Document| matches!(&document.kind, Some(document::Kind::Number(number)) if number.name == name);
     if let Some(document) = documents.iter().find(is_number) {
         return Ok((document.tenant.clone(), true));
@@ -216,7 +294,7 @@ fn find_tenant(name: &str, documents: &[Document]) -> Result<(String, bool), Cli
     let Some(tenant) =
         documents.iter().filter(is_flow).map(|document| document.tenant.clone()).min()
     else {
-        let what = format!("flow try {name}");
+        let what = format!("{what} {name}");
         return Err(CliError::NotFound {
             what,
             why: "no IVR flow or phone number has this name; see `cordctl get flows` and `cordctl get numbers`"
@@ -248,7 +326,9 @@ impl FlowEventView {
                 let alternative = non_empty(alternative).map(|other| format!(" or {other}"));
                 let (found, alternative) =
                     (found.unwrap_or_default(), alternative.unwrap_or_default());
-                format!("\"{what}\" ({outcome}{found}{alternative})")
+                let scores = self.explanation.as_ref().map(format_scores).and_then(non_empty);
+                let scores = scores.map(|scores| format!("; scores: {scores}")).unwrap_or_default();
+                format!("\"{what}\" ({outcome}{found}{alternative}{scores})")
             }
             None if self.event == "says" => {
                 format!("\"{what}\" (this step does not accept speech)")
@@ -279,7 +359,7 @@ impl From<IvrTraceEntry> for FlowEventView {
             IvrTraceEvent::Queued(queue) => ("waits", format!("in queue {queue}")),
             IvrTraceEvent::Ended(why) => ("is let go", why),
         };
-        Self { after_ms: entry.after_ms, event, what, recognition }
+        Self { after_ms: entry.after_ms, event, what, recognition, explanation: entry.explanation }
     }
 }
 

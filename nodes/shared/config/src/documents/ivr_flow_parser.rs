@@ -27,7 +27,10 @@ use crate::yaml::{
     yaml_value_readers::{read_entries, read_items, read_text},
 };
 
-pub(crate) use self::{dtmf_input_step::unsupported_csat_scale, ivr_flow_printer::print_flow, speech_menu_settings::unsupported_phrases};
+pub(crate) use self::{
+    dtmf_input_step::unsupported_csat_scale, ivr_flow_printer::print_flow,
+    speech_menu_settings::unsupported_phrases,
+};
 
 /// The routing actions that an IVR step may use.
 pub(crate) const FLOW_ACTIONS: [&str; 11] = [

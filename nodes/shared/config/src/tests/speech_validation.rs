@@ -120,22 +120,29 @@ fn intents_and_phrases_are_limited() {
 }
 
 fn menu_with(settings: &str) -> String {
-    let step = format!("{{ ask: welcome, intents: {{ a: {{ phrases: bill, hang-up: true }} }}, {settings} }}");
+    let step = format!(
+        "{{ ask: welcome, intents: {{ a: {{ phrases: bill, hang-up: true }} }}, {settings} }}"
+    );
     format!("{{ kind: Flow, name: f, steps: [{step}] }}")
 }
 
 #[test]
 fn invalid_menu_settings_get_one_error_that_names_the_cause() {
     let examples = |count: usize, letters: usize| {
-        let examples: Vec<_> = (0..count).map(|it| format!("{it}{}", "я".repeat(letters))).collect();
+        let examples: Vec<_> =
+            (0..count).map(|it| format!("{it}{}", "я".repeat(letters))).collect();
         format!("out-of-scope: [{}]", examples.join(", "))
     };
-    let keys_only = "{ kind: Flow, name: f, steps: [{ ask: welcome, keys: { 1: hang-up }, route-margin: 5 }] }";
+    let keys_only =
+        "{ kind: Flow, name: f, steps: [{ ask: welcome, keys: { 1: hang-up }, route-margin: 5 }] }";
     for (flow, expected) in [
         (menu_with("out-of-scope: Bill!"), "is already a phrase of intent a"),
         (menu_with("out-of-scope: [pizza, Pizza]"), "is already a phrase of out-of-scope"),
         (menu_with("route-threshold: 101"), "route-threshold: "),
-        (menu_with("confirm-threshold: 61, route-threshold: 60"), "61 is above the route-threshold"),
+        (
+            menu_with("confirm-threshold: 61, route-threshold: 60"),
+            "61 is above the route-threshold",
+        ),
         (menu_with(&examples(limits::OUT_OF_SCOPE_MAX + 1, 1)), "out-of-scope: "),
         (menu_with(&examples(150, 450)), "at most 128 KiB"),
         (keys_only.to_owned(), "route-margin: the field has no effect"),
@@ -143,7 +150,10 @@ fn invalid_menu_settings_get_one_error_that_names_the_cause() {
         let error = check_text(&[], &flow).expect_err(expected);
         assert!(error.contains(expected) && error.lines().count() == 1, "{expected}: {error}");
     }
-    assert_eq!(check_text(&[], &menu_with("confirm-threshold: 70, out-of-scope: pizza")).err(), None);
+    assert_eq!(
+        check_text(&[], &menu_with("confirm-threshold: 70, out-of-scope: pizza")).err(),
+        None
+    );
 }
 
 #[test]

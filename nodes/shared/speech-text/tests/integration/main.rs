@@ -3,6 +3,7 @@
 mod dialogue;
 mod digits;
 mod intents;
+mod meaning;
 mod properties;
 mod redaction;
 mod search;

@@ -1,8 +1,8 @@
 //! Stores what callers said to IVR flows without reaching an intent, and reports it.
 
 use api_types::v1::{
-    GetUnmatchedSpeechReportRequest, RecognitionOutcome, StepRecord, TranscriptQueryTask, Utterance,
-    UnmatchedSpeechReport, UnmatchedSpeechRow,
+    GetUnmatchedSpeechReportRequest, RecognitionOutcome, StepRecord, TranscriptQueryTask,
+    UnmatchedSpeechReport, UnmatchedSpeechRow, Utterance,
 };
 
 use super::is_in_period;

@@ -65,8 +65,8 @@ pub struct SttConfig {
     /// STT command to use as the second engine, instead of --stt-fallback-url.
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_COMMAND", value_name = "COMMAND")]
     pub stt_fallback_command: Option<String>,
-    /// URL of an OpenAI-compatible embeddings service. If no phrase clearly matches what a caller
-    /// says, the IVR asks the caller to confirm the intent that is closest in meaning.
+    /// URL of an OpenAI-compatible embeddings service. With it, speech menus match what a caller
+    /// says by its meaning, and not only by their phrases.
     #[arg(long, env = "CORDBOARD_STT_EMBEDDINGS_URL", value_name = "URL", hide_env_values = true)]
     pub stt_embeddings_url: Option<String>,
     /// Model name to request from the embeddings service.

@@ -55,7 +55,7 @@ impl SttEngine {
     async fn check_embeddings(&self) -> Option<CheckResult> {
         let service = self.0.embeddings.as_ref()?;
         let attempt = async {
-            service.embed(&["test"]).await.map_err(|error| format!("{error:#}"))?;
+            service.embed(&["test".to_owned()]).await.map_err(|error| format!("{error:#}"))?;
             Ok("fetched the embedding of a word".to_owned())
         };
         let result = try_dependency(KIND, Box::pin(attempt)).await;

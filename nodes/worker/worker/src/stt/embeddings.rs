@@ -1,53 +1,60 @@
-//! Suggests intents by meaning, with an OpenAI-compatible service: `POST /v1/embeddings`.
+//! Matches utterances by meaning, with an OpenAI-compatible service: `POST /v1/embeddings`.
 //!
-//! A suggestion only ever leads to a confirmation, so it cannot route a call by accident. If the
-//! service is slow or fails, the result of matching the phrases stands.
+//! If the service is slow or fails, only the phrases are matched.
 
 use std::{
-    collections::HashMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use anyhow::{Context as _, anyhow, ensure};
-use proto::v1::{GrammarIntent, RecognitionOutcome, RecognitionResult, SpeechGrammar};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use proto::v1::{MeaningStatus, SpeechGrammar};
 use reqwest::Client;
 use serde_json::{Value, json};
 use speech::api_key::ApiKey;
-use tokio::time::timeout;
+use speech_text::{Embedding, IntentClassifier, Meaning};
+use tokio::{
+    sync::Semaphore,
+    task::spawn_blocking,
+    time::{Instant, timeout, timeout_at},
+};
 use url::Url;
 
 use super::{
     SttError,
     http_engine::{endpoint, read_body, root_cause},
+    menu_cache::{CachedMenu, MenuCache},
 };
 
-/// The longest time by which a suggestion delays the caller.
-const SUGGESTION_TIMEOUT: Duration = Duration::from_millis(400);
-/// Time limit for fetching the embeddings of a grammar's phrases, which no caller waits for.
-const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit for training a menu, including the embeddings of its phrases.
+const TRAINING_TIMEOUT: Duration = Duration::from_secs(120);
+/// How many menus are trained at once.
+const TRAININGS_MAX: usize = 4;
 /// This many of the largest embeddings in use fit in a response.
 const TEXTS_PER_REQUEST: usize = 8;
+/// How many requests for one list of texts are in flight.
+const REQUESTS_MAX: usize = 4;
 const DIMENSIONS_MAX: usize = 4_096;
-/// The cache is emptied when it holds more phrases.
-const CACHED_PHRASES_MAX: usize = 10_000;
-/// Greetings and other short utterances resemble every short phrase.
-const WORDS_MIN: usize = 3;
-/// An intent's score is the mean cosine similarity of this many of its closest phrases.
-const CLOSEST_PHRASES: usize = 3;
-const SCORE_MIN: f32 = 0.22;
-/// A phrase's match needs confirmation if another intent's score is higher by this much.
-const DOUBT_MARGIN: f32 = 0.05;
+/// Bounds the training time of a grammar that was not validated. The largest valid one fits.
+const MENU_TEXTS_MAX: usize = 1_200;
 
-/// An embeddings service, and the embeddings of the phrases that it has returned.
+/// An embeddings service, and the menus that have been trained with it.
 pub(super) struct IntentEmbeddings {
     client: Client,
     url: Url,
     model: String,
     key: Option<ApiKey>,
-    phrases: Mutex<HashMap<String, Vec<f32>>>,
-    /// Keeps simultaneous calls from fetching the same phrases.
-    loading: tokio::sync::Mutex<()>,
+    cache: Mutex<MenuCache>,
+    trainings: Semaphore,
+}
+
+/// Why only the phrases can be matched.
+#[derive(Debug)]
+pub(super) struct MeaningError {
+    pub(super) status: MeaningStatus,
+    /// It quotes neither the texts nor the service's response.
+    pub(super) message: String,
 }
 
 impl IntentEmbeddings {
@@ -58,106 +65,118 @@ impl IntentEmbeddings {
         key: Option<ApiKey>,
     ) -> anyhow::Result<Arc<Self>> {
         let (url, model) = (endpoint(url, "/embeddings")?, model.to_owned());
-        let (phrases, loading) = Default::default();
-        Ok(Arc::new(Self { client, url, model, key, phrases, loading }))
+        let (cache, trainings) = (Mutex::default(), Semaphore::new(TRAININGS_MAX));
+        Ok(Arc::new(Self { client, url, model, key, cache, trainings }))
     }
 
-    /// Starts to fetch the embeddings of the grammar's phrases that are not cached.
-    pub(super) fn prefetch(self: &Arc<Self>, grammar: &SpeechGrammar) {
-        if self.missing(grammar).is_empty() {
-            return;
+    /// Returns the grammar's menu, and starts to train it if it is new. Returns `None` if the grammar
+    /// has no meaning to compare.
+    pub(super) fn prepare(self: &Arc<Self>, grammar: &SpeechGrammar) -> Option<CachedMenu> {
+        let texts = Some(IntentClassifier::texts(grammar).len()).filter(|count| *count > 0)?;
+        let (menu, sender) = self.cache().menu(grammar, texts);
+        if let Some(sender) = sender {
+            let (this, grammar) = (Arc::clone(self), grammar.clone());
+            tokio::spawn(async move {
+                let trained = timeout(TRAINING_TIMEOUT, Box::pin(this.train(grammar))).await;
+                let trained = trained.context("the service is too slow").flatten();
+                sender.send_replace(Some(trained.map(Arc::new).map_err(|error| {
+                    tracing::warn!(%error, "cannot fetch the embeddings of an IVR step's phrases");
+                    (Instant::now(), error.to_string())
+                })));
+            });
         }
-        let (this, grammar) = (Arc::clone(self), grammar.clone());
-        tokio::spawn(async move {
-            let loaded = timeout(LOAD_TIMEOUT, this.load(&grammar)).await;
-            if let Err(error) = loaded.context("the service is too slow").flatten() {
-                tracing::warn!(%error, "cannot fetch the embeddings of an IVR step's phrases");
-            }
-        });
+        Some(menu)
     }
 
-    /// Adds the intents that are closest in meaning to a result that has no certain match. Makes a
-    /// match uncertain if the utterance is clearly closer to another intent.
-    pub(super) async fn suggest(&self, grammar: &SpeechGrammar, result: &mut RecognitionResult) {
-        let is_match = result.outcome() == RecognitionOutcome::Match;
-        let is_open =
-            matches!(result.outcome(), RecognitionOutcome::NoMatch | RecognitionOutcome::Uncertain);
-        let has_topic = topics(grammar).any(|it| is_open || (is_match && it.name == result.intent));
-        if !has_topic || result.text.split_whitespace().count() < WORDS_MIN {
-            return;
-        }
-        let ranked = timeout(SUGGESTION_TIMEOUT, self.rank(grammar, &result.text)).await;
-        let ranked = ranked.context("the service is too slow").flatten().unwrap_or_else(|error| {
-            tracing::warn!(%error, "cannot match an utterance by meaning");
-            Vec::new()
-        });
-        let own_score = ranked.iter().find(|(_, intent)| is_match && *intent == result.intent);
-        let score_min = own_score.map_or(SCORE_MIN, |(own, _)| SCORE_MIN.max(own + DOUBT_MARGIN));
-        // The phrases keep the first place, because embeddings ignore negation.
-        let mut others = ranked
-            .into_iter()
-            .filter(|(score, intent)| *score >= score_min && *intent != result.intent)
-            .map(|(_, intent)| intent);
-        let (best, second) = (others.next(), others.next());
-        let Some(best) = best else { return };
-        result.set_outcome(RecognitionOutcome::Uncertain);
-        if result.intent.is_empty() {
-            result.intent = best.to_owned();
-            result.alternative = second.unwrap_or_default().to_owned();
-        } else if result.alternative.is_empty() {
-            result.alternative = best.to_owned();
-        }
-    }
-
-    /// Returns the score of each intent, the closest first.
-    async fn rank<'a>(
+    /// Returns the meaning of each text. It waits for the menu's training until `trained_by`, and
+    /// for the embeddings of the texts until `embedded_by`.
+    pub(super) async fn score(
         &self,
-        grammar: &'a SpeechGrammar,
-        text: &str,
-    ) -> anyhow::Result<Vec<(f32, &'a str)>> {
-        let said = self.embed(&[text]).await?.pop().unwrap_or_default();
-        // Vectors of another length come from a model that the service no longer runs.
-        self.cache().retain(|_, vector| vector.len() == said.len());
-        if !self.missing(grammar).is_empty() {
-            self.load(grammar).await?;
-        }
-        let cache = self.cache();
-        let score = |intent: &GrammarIntent| {
-            let vectors = intent.phrases.iter().filter_map(|phrase| cache.get(phrase));
-            let mut closest: Vec<f32> = vectors.map(|vector| dot(vector, &said)).collect();
-            closest.sort_by(|a, b| b.total_cmp(a));
-            closest.truncate(CLOSEST_PHRASES);
-            closest.iter().sum::<f32>() / closest.len().max(1) as f32
+        mut menu: CachedMenu,
+        texts: Vec<String>,
+        trained_by: Instant,
+        embedded_by: Instant,
+    ) -> Result<Vec<Meaning>, MeaningError> {
+        let classifier = async {
+            let training = timeout_at(trained_by, menu.training.wait_for(Option::is_some)).await;
+            match training.ok().and_then(Result::ok).and_then(|training| training.clone()) {
+                Some(result) => result.map_err(|(_, message)| MeaningError::failed(message)),
+                None => Err(MeaningError {
+                    status: MeaningStatus::Loading,
+                    message: "the embeddings of the menu's phrases are still being fetched".into(),
+                }),
+            }
         };
-        let mut scores: Vec<_> = topics(grammar).map(|it| (score(it), it.name.as_str())).collect();
-        scores.sort_by(|a, b| b.0.total_cmp(&a.0));
-        Ok(scores)
-    }
+        let embeddings = async {
+            let embeddings = timeout_at(embedded_by, self.embed_all(&texts, |_, _| {})).await;
+            let embeddings = embeddings.context("the service is too slow").flatten();
+            embeddings.map_err(|error| MeaningError::failed(error.to_string()))
+        };
+        let (classifier, embeddings) = tokio::try_join!(classifier, embeddings)?;
 
-    async fn load(&self, grammar: &SpeechGrammar) -> anyhow::Result<()> {
-        let _loading = self.loading.lock().await;
-        if self.cache().len() > CACHED_PHRASES_MAX {
+        let scoring = move || embeddings.iter().map(|it| classifier.score(it)).collect();
+        let meanings: Option<Vec<Meaning>> = spawn_blocking(scoring).await.unwrap_or_default();
+        meanings.ok_or_else(|| {
             self.cache().clear();
-        }
-        for phrases in self.missing(grammar).chunks(TEXTS_PER_REQUEST) {
-            let vectors = self.embed(phrases).await?;
-            self.cache().extend(phrases.iter().map(|phrase| (*phrase).to_owned()).zip(vectors));
-        }
-        Ok(())
+            let message = "the service has changed its model".to_owned();
+            MeaningError { status: MeaningStatus::Loading, message }
+        })
     }
 
-    fn missing<'a>(&self, grammar: &'a SpeechGrammar) -> Vec<&'a str> {
-        let cache = self.cache();
-        let phrases = topics(grammar).flat_map(|intent| &intent.phrases);
-        phrases.filter(|phrase| !cache.contains_key(*phrase)).map(String::as_str).collect()
+    async fn train(&self, grammar: SpeechGrammar) -> anyhow::Result<IntentClassifier> {
+        let _permit = self.trainings.acquire().await?;
+        let texts = IntentClassifier::texts(&grammar);
+        ensure!(texts.len() <= MENU_TEXTS_MAX, "the menu has too many phrases");
+        let cached: Vec<Option<Embedding>> = {
+            let cache = self.cache();
+            texts.iter().map(|text| cache.embeddings.get(*text).cloned()).collect()
+        };
+
+        // Each embedding is kept at once, so that a later attempt continues where this one fails.
+        let missing = texts.iter().zip(&cached).filter(|(_, cached)| cached.is_none());
+        let missing: Vec<String> = missing.map(|(text, _)| (*text).to_owned()).collect();
+        let keep = |text: &str, embedding: &Embedding| {
+            self.cache().embeddings.insert(text.to_owned(), Arc::clone(embedding));
+        };
+        let mut fetched = self.embed_all(&missing, keep).await?.into_iter();
+        let embeddings: Vec<Embedding> =
+            cached.into_iter().filter_map(|cached| cached.or_else(|| fetched.next())).collect();
+        if embeddings.windows(2).any(|pair| pair[0].len() != pair[1].len()) {
+            self.cache().clear();
+            anyhow::bail!("the service has changed its model");
+        }
+
+        let classifier = spawn_blocking(move || IntentClassifier::train(&grammar, embeddings));
+        classifier.await?.context("the service returns the same embedding for every text")
     }
 
-    fn cache(&self) -> MutexGuard<'_, HashMap<String, Vec<f32>>> {
-        self.phrases.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cache(&self) -> MutexGuard<'_, MenuCache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Fetches any number of embeddings, and shows each to `on_fetched` when it arrives.
+    async fn embed_all(
+        &self,
+        texts: &[String],
+        on_fetched: impl Fn(&str, &Embedding),
+    ) -> anyhow::Result<Vec<Embedding>> {
+        let mut requests = Vec::new();
+        for chunk in texts.chunks(TEXTS_PER_REQUEST) {
+            requests.push(self.embed(chunk));
+        }
+        let mut responses = stream::iter(requests).buffered(REQUESTS_MAX);
+        let mut embeddings = Vec::with_capacity(texts.len());
+        while let Some(response) = responses.try_next().await? {
+            for (text, embedding) in texts[embeddings.len()..].iter().zip(response) {
+                on_fetched(text, &embedding);
+                embeddings.push(embedding);
+            }
+        }
+        Ok(embeddings)
     }
 
     /// Returns a vector of length 1 for each text. Errors quote neither the texts nor the response.
-    pub(super) async fn embed(&self, texts: &[&str]) -> anyhow::Result<Vec<Vec<f32>>> {
+    pub(super) async fn embed(&self, texts: &[String]) -> anyhow::Result<Vec<Embedding>> {
         let body = json!({ "model": self.model, "input": texts });
         let mut post = self.client.post(self.url.clone()).json(&body);
         if let Some(key) = &self.key {
@@ -179,107 +198,16 @@ impl IntentEmbeddings {
     }
 }
 
-/// Returns the intents that have a meaning to compare, which yes and no do not.
-fn topics(grammar: &SpeechGrammar) -> impl Iterator<Item = &GrammarIntent> {
-    grammar.intents.iter().filter(|intent| !matches!(intent.name.as_str(), "yes" | "no"))
+impl MeaningError {
+    const fn failed(message: String) -> Self {
+        Self { status: MeaningStatus::Failed, message }
+    }
 }
 
-fn unit_vector(numbers: &Value) -> Option<Vec<f32>> {
+fn unit_vector(numbers: &Value) -> Option<Embedding> {
     let numbers = numbers.as_array().filter(|numbers| numbers.len() <= DIMENSIONS_MAX)?;
     let vector: Vec<f32> =
         numbers.iter().map(|it| Some(it.as_f64()? as f32)).collect::<Option<_>>()?;
-    let length = dot(&vector, &vector).sqrt();
+    let length = vector.iter().map(|number| number * number).sum::<f32>().sqrt();
     length.is_normal().then(|| vector.iter().map(|number| number / length).collect())
-}
-
-fn dot(first: &[f32], second: &[f32]) -> f32 {
-    first.iter().zip(second).map(|(a, b)| a * b).sum()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::atomic::{AtomicUsize, Ordering};
-
-    use axum::{Router, routing::post};
-
-    use super::*;
-    use crate::test_servers::{direct_transport, serve};
-
-    /// Starts a service that knows two subjects, and counts the texts that it gets.
-    async fn service() -> (Arc<IntentEmbeddings>, Arc<AtomicUsize>) {
-        let count = Arc::new(AtomicUsize::new(0));
-        let counter = Arc::clone(&count);
-        let handler = move |body: String| async move {
-            let request: Value = serde_json::from_str(&body).expect("the request is JSON");
-            let mut data = Vec::new();
-            for text in request["input"].as_array().into_iter().flatten().filter_map(Value::as_str)
-            {
-                counter.fetch_add(1, Ordering::Relaxed);
-                let has = |words: [&str; 2]| f32::from(words.iter().any(|it| text.contains(it)));
-                let vector =
-                    [2.0 * has(["invoice", "money"]), has(["broken", "smoke"]), 0.1].map(f64::from);
-                match text {
-                    "money that hangs" | "broken money hangs" => std::future::pending().await,
-                    "money without data" => {}
-                    "money of zeros" => data.push(json!({ "embedding": [0, 0, 0] })),
-                    _ => data.push(json!({ "embedding": vector })),
-                }
-            }
-            json!({ "data": data }).to_string()
-        };
-        let address = serve(Router::new().route("/v1/embeddings", post(handler))).await;
-        let client = direct_transport().unrestricted_client().expect("the client is built");
-        let service = IntentEmbeddings::new(client, &format!("http://{address}"), "m", None);
-        (service.expect("the URL is valid"), count)
-    }
-
-    fn grammar() -> SpeechGrammar {
-        let intent = |(name, phrase): (&str, &str)| GrammarIntent {
-            name: name.into(),
-            phrases: vec![phrase.into()],
-        };
-        let intents = [("support", "broken"), ("billing", "invoice")].map(intent).into();
-        SpeechGrammar { language: "en".into(), intents, ..SpeechGrammar::default() }
-    }
-
-    async fn recognise(service: &IntentEmbeddings, text: &str) -> String {
-        let mut result = speech_text::interpret(&grammar(), text);
-        service.suggest(&grammar(), &mut result).await;
-        format!("{:?} {} {}", result.outcome(), result.intent, result.alternative).trim().into()
-    }
-
-    #[tokio::test]
-    async fn meaning_leads_only_to_a_confirmation() {
-        let (service, count) = service().await;
-        service.load(&grammar()).await.expect("the phrases are fetched");
-        for (text, expected) in [
-            ("you took my money", "Uncertain billing"),
-            ("smoke cost me money", "Uncertain billing support"),
-            ("not the invoice, I see smoke", "Uncertain billing support"),
-            ("how is the weather", "NoMatch"),
-            ("my invoice is in smoke", "Match billing"),
-            ("the broken promise about money", "Uncertain support billing"),
-            ("it is broken again", "Match support"),
-            ("money", "NoMatch"),
-        ] {
-            assert_eq!(recognise(&service, text).await, expected, "{text}");
-        }
-        assert_eq!(count.load(Ordering::Relaxed), 2 + 7, "phrases are fetched once");
-    }
-
-    #[tokio::test]
-    async fn phrases_are_fetched_again_after_a_change_of_the_model() {
-        let (service, _) = service().await;
-        service.cache().extend(["broken", "invoice"].map(|it| (it.to_owned(), vec![1.0, 0.0])));
-        assert_eq!(recognise(&service, "you took my money").await, "Uncertain billing");
-    }
-
-    #[tokio::test]
-    async fn faulty_service_changes_nothing() {
-        let (service, _) = service().await;
-        for text in ["money that hangs", "money without data", "money of zeros"] {
-            assert_eq!(recognise(&service, text).await, "NoMatch", "{text}");
-        }
-        assert_eq!(recognise(&service, "broken money hangs").await, "Match support");
-    }
 }

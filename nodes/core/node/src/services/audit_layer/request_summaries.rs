@@ -271,6 +271,7 @@ mod tests {
             "Keep",
             "ReadScim",
             "TestFlow",
+            "MatchSentences",
             "PreviewSpeech",
             "ServerReflectionInfo",
         ];

@@ -108,10 +108,11 @@ pub(super) async fn run(
 
 /// Returns the documents of a draft as files, with the tenant that they belong to.
 pub(super) async fn files(
+    what: &'static str,
     flow: String,
     cluster: &mut ClusterConnection,
 ) -> Result<(String, Vec<SourceFile>), CliError> {
-    let FlowDraftDetail { info, documents } = fetch("flow try", flow, cluster).await?;
+    let FlowDraftDetail { info, documents } = fetch(what, flow, cluster).await?;
     let files = documents.into_iter().map(|document| file(document.json));
     Ok((info.unwrap_or_default().tenant, files.collect()))
 }

@@ -4,7 +4,8 @@ use api_types::v1::{Flow, FlowKey, FlowSet, FlowStep, Question, flow_step::Kind 
 
 use super::{
     AGENT_REQUEST, dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup,
-    slot_step::print_slot, speech_intents::print_intent, speech_menu_settings::print_menu_settings, voice_bot_step::print_bot_step,
+    slot_step::print_slot, speech_intents::print_intent, speech_menu_settings::print_menu_settings,
+    voice_bot_step::print_bot_step,
 };
 use crate::documents::{audio_prompt_yaml::print_speech, routing_yaml::print_skill_requirements};
 use crate::documents::{routing_yaml, sms};

@@ -145,7 +145,10 @@ pub(super) fn parse_phrases(
         let (phrase, words) = (text.trim(), normalise_phrase(&text));
         if !limits::is_line(phrase, limits::PHRASE_CHARS_MAX) || words.is_empty() {
             let problem = format!("{} is not a valid phrase", QuotedInput(&text));
-            let allowed = format!("{PHRASE_ALLOWED}, on one line of up to {} characters", limits::PHRASE_CHARS_MAX);
+            let allowed = format!(
+                "{PHRASE_ALLOWED}, on one line of up to {} characters",
+                limits::PHRASE_CHARS_MAX
+            );
             diagnostics.report(line, &path, problem, allowed);
         } else if let Some(other) = owners.get(&words) {
             let problem = format!("{} is already a phrase of {other}", QuotedInput(phrase));

@@ -32,7 +32,8 @@ pub(super) fn parse_menu_settings(
     let path = fields.path_of(OUT_OF_SCOPE);
     if let Some(node) = fields.take(OUT_OF_SCOPE, diagnostics) {
         let limit = limits::OUT_OF_SCOPE_MAX;
-        question.out_of_scope = parse_phrases(node, &path, OUT_OF_SCOPE, limit, owners, diagnostics);
+        question.out_of_scope =
+            parse_phrases(node, &path, OUT_OF_SCOPE, limit, owners, diagnostics);
     }
     let scores = &limits::CONFIDENCE_SCORE;
     question.confirm_threshold = fields.integer(CONFIRM_THRESHOLD, scores, diagnostics);
@@ -50,11 +51,13 @@ pub(super) fn parse_menu_settings(
     if route != 0 && confirm > route {
         let line = fields.line_of(CONFIRM_THRESHOLD).unwrap_or(intents_line);
         let problem = format!("{confirm} is above the route-threshold of {route}");
-        let allowed = "at most route-threshold, because a routed intent must also be good enough to offer";
+        let allowed =
+            "at most route-threshold, because a routed intent must also be good enough to offer";
         diagnostics.report(line, &fields.path_of(CONFIRM_THRESHOLD), problem, allowed);
     }
 
-    let (count, bytes) = (phrases(question).count(), phrases(question).map(String::len).sum::<usize>());
+    let (count, bytes) =
+        (phrases(question).count(), phrases(question).map(String::len).sum::<usize>());
     let (problem, most) = if count > limits::STEP_PHRASES_MAX {
         (format!("the step has {count} phrases"), limits::STEP_PHRASES_MAX.to_string())
     } else if bytes > limits::STEP_PHRASE_BYTES_MAX {
@@ -93,7 +96,8 @@ pub(crate) fn unsupported_phrases(
     };
     let at = flow.steps.iter().position(is_large)?;
     let feature = Feature::ExampleSentences;
-    (!feature.is_enabled(cluster_version)).then(|| (format!("steps[{at}].intents"), feature.since()))
+    (!feature.is_enabled(cluster_version))
+        .then(|| (format!("steps[{at}].intents"), feature.since()))
 }
 
 fn phrases(question: &Question) -> impl Iterator<Item = &String> {

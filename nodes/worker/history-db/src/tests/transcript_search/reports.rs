@@ -171,7 +171,8 @@ async fn unmatched_speech_includes_declined_offers() {
             ..Utterance::default()
         };
         let (utterances, pressed) = (texts.iter().map(offered).collect(), pressed.into());
-        let step = StepRecord { flow: "menu".into(), step: 2, utterances, pressed, ..Default::default() };
+        let step =
+            StepRecord { flow: "menu".into(), step: 2, utterances, pressed, ..Default::default() };
         cdr("", CallRecord { steps: vec![step], ..answered_call(call, START_MS + call * DAY_MS) })
     };
     for test in TestDatabase::both() {
@@ -185,7 +186,8 @@ async fn unmatched_speech_includes_declined_offers() {
         append(&db, "c", records).await;
 
         let report = task(Query::UnmatchedSpeech(GetUnmatchedSpeechReportRequest::default()));
-        let expected = ["gave up", "first try", "corrected"].map(|it| format!("menu 2 {it} 1close"));
+        let expected =
+            ["gave up", "first try", "corrected"].map(|it| format!("menu 2 {it} 1close"));
         assert_eq!(unmatched(&db, &report).await, expected);
     }
 }
