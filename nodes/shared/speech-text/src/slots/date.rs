@@ -119,10 +119,9 @@ impl<'c> DateGrammar<'c> {
                     DateFields { day, month, year: Some(year.value), ..Default::default() };
                 return Some((Phrase::Explicit(fields), rest));
             }
-            [Number(Numeral { value, width: width @ (6 | 8), .. }), ref rest @ ..] => {
-                let scale = 10_i64.pow(width - 4);
-                let year = Numeral { value: value % scale, width: width - 4, is_written: true };
-                (value / scale / 100, value / scale % 100, Some(self.full_year(year)), rest)
+            [Number(digits), ref rest @ ..] if digits.width >= 4 && digits.is_written => {
+                let fields = self.split_digits(digits)?;
+                return Some((Phrase::Bare(DateFields { is_doubtful: true, ..fields }), rest));
             }
             [
                 Number(first),
@@ -150,27 +149,58 @@ impl<'c> DateGrammar<'c> {
             _ => return None,
         };
 
-        let has_points = tokens.get(1) == Some(&Separator('.'));
-        let is_month_first = self.is_month_first && !has_points;
-        let (day, month) = if is_month_first { (second, first) } else { (first, second) };
-        // Only English has both orders.
-        let can_swap = self.language == Language::English;
-        let fits = |day, month| (1..=31).contains(&day) && (1..=12).contains(&month);
-        let is_possible = fits(day, month) || (can_swap && fits(month, day));
-        let is_time =
-            year.is_none() && tokens.get(1) != Some(&Separator('/')) && first < 24 && second < 60;
-        let day = Some(DayOfMonth::Number(day));
-        let fields = DateFields { day, month: Some(month), year, can_swap, ..Default::default() };
+        let is_month_first = self.is_month_first && tokens[1] != Separator('.');
+        let fields = self.numeric_fields(first, second, year, is_month_first);
+        let is_time = year.is_none() && tokens[1] != Separator('/') && first < 24 && second < 60;
         let phrase = match rest {
             // "3-5 March" is a range.
             [Month(_), rest @ ..] | [Pause, Month(_), rest @ ..] => {
                 return Some((Phrase::Unusable, rest));
             }
-            _ if is_time && !is_possible => Phrase::Unrelated,
+            _ if is_time && !fields.is_in_range() => Phrase::Unrelated,
             _ if is_time => Phrase::Bare(DateFields { is_doubtful: true, ..fields }),
             _ => Phrase::Explicit(fields),
         };
         Some((phrase, rest))
+    }
+
+    /// Splits a run of digits into a date. Engines write "6368" for "six three sixty-eight".
+    fn split_digits(&self, digits: Numeral) -> Option<DateFields> {
+        // Each layout has the widths of the second number and of the year.
+        let layouts: &[(u32, u32)] = match (digits.width, digits.value) {
+            (4, 1900..2200) => &[],
+            (4, _) => &[(2, 0), (1, 2)],
+            (5, _) => &[(2, 2), (1, 2)],
+            (6, _) => &[(2, 2)],
+            (8, _) => &[(2, 4)],
+            _ => &[],
+        };
+        let mut dates = layouts.iter().map(|&(second_width, width)| {
+            let (scale, year_scale) = (10_i64.pow(second_width), 10_i64.pow(width));
+            let year = Numeral { value: digits.value % year_scale, width, ..digits };
+            let (pair, year) =
+                (digits.value / year_scale, (width > 0).then(|| self.full_year(year)));
+            self.numeric_fields(pair / scale, pair % scale, year, self.is_month_first)
+        });
+        dates.find(|fields| fields.is_in_range())
+    }
+
+    fn numeric_fields(
+        &self,
+        first: i64,
+        second: i64,
+        year: Option<i64>,
+        is_month_first: bool,
+    ) -> DateFields {
+        let (day, month) = if is_month_first { (second, first) } else { (first, second) };
+        DateFields {
+            day: Some(DayOfMonth::Number(day)),
+            month: Some(month),
+            year,
+            // Only English has both orders.
+            can_swap: self.language == Language::English,
+            ..DateFields::default()
+        }
     }
 
     /// Reads the year after a day and a month, where two digits are enough.

@@ -88,6 +88,15 @@ impl DateFields {
         self
     }
 
+    /// Returns true if the numbers are within the ranges of a day and a month, in a permitted order.
+    pub(super) fn is_in_range(self) -> bool {
+        let (Some(DayOfMonth::Number(day)), Some(month)) = (self.day, self.month) else {
+            return false;
+        };
+        let fits = |day, month| (1..=31).contains(&day) && (1..=12).contains(&month);
+        fits(day, month) || (self.can_swap && fits(month, day))
+    }
+
     /// Returns the days that the fields can mean, the most likely one first.
     pub(super) fn dates(self, context: &SlotContext<'_>, language: Language) -> Vec<Date> {
         let today = context.today;

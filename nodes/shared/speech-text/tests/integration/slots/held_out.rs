@@ -1,4 +1,4 @@
-//! Runs 200 model-labelled answers through `interpret`. They were written without a look at the
+//! Runs 200 model-labelled answers through `interpret`. They were not used to write the
 //! parsers, and docs/speech-slots.md publishes the result of their first run.
 
 use core_types::v1::{GrammarIntent, SlotType, SpeechGrammar};
