@@ -210,8 +210,15 @@ impl Utterance<'_> {
         };
 
         if [&answer.intent, &answer.digits, &answer.value].contains(&&self.grammar.offered_answer) {
-            // The caller has repeated the offer, which is a yes unless they negate it.
+            // The caller has repeated the offer, which is a yes unless they object to it, as in
+            // "Tuesday is wrong". The negation in an intent's phrase "does not work" is no objection.
             return match said {
+                None if !is_menu && (is_negated || answers.has_disagreement) => {
+                    Some(reply(Answer::No, false))
+                }
+                None if answers.has_disagreement || answers.has_doubt => {
+                    Some(reply(Answer::Yes, false))
+                }
                 None if is_certain(&answer) => Some(reply(Answer::Yes, true)),
                 _ => plain.or_else(|| Some(reply(Answer::Yes, false))),
             };

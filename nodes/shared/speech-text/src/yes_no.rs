@@ -103,6 +103,8 @@ pub(crate) struct Answers {
     pub(crate) is_clear: bool,
     /// True if the caller says that they do not know or did not understand.
     pub(crate) has_doubt: bool,
+    /// True if a word such as "wrong" occurs, even in a clause that is no answer.
+    pub(crate) has_disagreement: bool,
 }
 
 /// Finds the words for yes and no in an utterance.
@@ -115,6 +117,7 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
             classify(clause, vocabulary, language).into_iter().map(|(kind, _)| kind).collect();
         let has = |kind| kinds.contains(&kind);
         answers.has_doubt |= has(Kind::Doubt);
+        answers.has_disagreement |= has(Kind::Disagreement);
         has_objection |= has(Kind::Objection);
         let is_bare = !has(Kind::Content) && !has(Kind::Doubt);
         let is_negated = has(Kind::Negation);

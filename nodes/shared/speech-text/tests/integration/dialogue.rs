@@ -31,7 +31,7 @@ fn confirmation_of_an_intent_accepts_a_correction() {
          yes: Yes | Yes, billing | Billing | my invoice | I think so | Yes, the invoice is broken
          no: No | No, not billing | No, that's wrong | No, I want to know the weather
          no?: Not billing
-         yes?: Probably | Yes, but not today
+         yes?: Probably | Yes, but not today | Billing is wrong
          !agent: Operator | No, an agent please
          !repeat: Sorry?
          -: What is the weather like? | I am not sure",
@@ -57,10 +57,11 @@ fn confirmation_of_a_value_accepts_a_correction() {
     );
     check(
         &offering("2027-03-02", slot(SlotType::Date)),
-        "2027-03-03: No, Wednesday | Wednesday | no Wednesday please
-         2027-03-03?: Yes, Wednesday
+        "2027-03-03: No, Wednesday | Wednesday
+         2027-03-03?: Yes, Wednesday | no Wednesday please
          yes: Yes | Yes, tomorrow | Tuesday
-         no: No | No, not Tuesday",
+         no: No | No, not Tuesday
+         no?: Tuesday is wrong | Tuesday doesn't work for me",
     );
     check(
         &offering("John Smith", slot(SlotType::Text)),
