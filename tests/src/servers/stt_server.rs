@@ -1,5 +1,6 @@
 //! A stand-in speech-to-text (STT) engine for `POST /v1/audio/transcriptions`. It records each
-//! request and sends the replies and faults that the test has scripted.
+//! request and sends the replies and faults that the test has scripted. It also serves
+//! `POST /v1/embeddings` with a model that the test provides.
 
 use std::{
     collections::BTreeMap,
@@ -15,6 +16,7 @@ use serde_json::{Value, json};
 use crate::condition_polling::DEFAULT_TIMEOUT;
 
 const PATH: &str = "/v1/audio/transcriptions";
+const EMBEDDINGS_PATH: &str = "/v1/embeddings";
 /// The length of the text in [`SttReply::Oversized`].
 const OVERSIZED_BYTES: usize = 32 << 20;
 
@@ -50,8 +52,19 @@ pub enum SttReply {
 
 type Script = Arc<dyn Fn(&SttRequest) -> SttReply + Send + Sync>;
 
+/// Returns the embedding of a text.
+pub type EmbeddingsModel = fn(&str) -> Vec<f32>;
+
+struct HttpRequest {
+    path: String,
+    content_type: String,
+    body: Vec<u8>,
+    received: Instant,
+}
+
 struct ServerState {
     script: Script,
+    embeddings_model: Option<EmbeddingsModel>,
     requests: Vec<SttRequest>,
 }
 
@@ -131,6 +144,17 @@ impl SttServer {
         format!("http://{}{PATH}", self.address)
     }
 
+    /// Returns the value for `--stt-embeddings-url`.
+    #[must_use]
+    pub fn embeddings_url(&self) -> String {
+        format!("http://{}", self.address)
+    }
+
+    /// Answers requests for embeddings with this model, or without one with status 500.
+    pub fn embed_with(&self, model: Option<EmbeddingsModel>) {
+        lock(&self.state).embeddings_model = model;
+    }
+
     /// Answers all further requests with this reply.
     pub fn reply(&self, reply: SttReply) {
         self.reply_with(move |_| reply.clone());
@@ -186,7 +210,7 @@ pub fn parse_wav(wav: &[u8]) -> anyhow::Result<(u32, Vec<i16>)> {
 
 fn initial_state() -> Arc<Mutex<ServerState>> {
     let script: Script = Arc::new(|_| SttReply::text(""));
-    Arc::new(Mutex::new(ServerState { script, requests: Vec::new() }))
+    Arc::new(Mutex::new(ServerState { script, embeddings_model: None, requests: Vec::new() }))
 }
 
 fn serve(listener: &TcpListener, state: &Weak<Mutex<ServerState>>) {
@@ -206,14 +230,21 @@ fn serve(listener: &TcpListener, state: &Weak<Mutex<ServerState>>) {
 fn answer(mut stream: TcpStream, state: &Weak<Mutex<ServerState>>) -> anyhow::Result<()> {
     stream.set_read_timeout(Some(DEFAULT_TIMEOUT * 4))?;
     stream.set_nodelay(true)?;
-    let request = read_request(&stream)?;
-    let script = {
-        let state = state.upgrade().context("the engine has stopped")?;
-        let mut state = lock(&state);
-        state.requests.push(request.clone());
-        Arc::clone(&state.script)
+    let HttpRequest { path, content_type, body, received } = read_request(&stream)?;
+    let state = state.upgrade().context("the engine has stopped")?;
+    let reply = if path == EMBEDDINGS_PATH {
+        let model = lock(&state).embeddings_model;
+        drop(state);
+        model.map_or(Ok(SttReply::Status(500)), |model| embed(model, &body))?
+    } else {
+        ensure!(path == PATH, "unexpected request for {path}");
+        let request = parse_form(content_type, body, received)?;
+        lock(&state).requests.push(request.clone());
+        let script = Arc::clone(&lock(&state).script);
+        drop(state);
+        script(&request)
     };
-    let (status, body) = match script(&request) {
+    let (status, body) = match reply {
         SttReply::Json(body) => (200, body.to_string()),
         SttReply::Status(status) => {
             (status, json!({ "error": { "message": "scripted failure" } }).to_string())
@@ -233,13 +264,21 @@ fn answer(mut stream: TcpStream, state: &Weak<Mutex<ServerState>>) -> anyhow::Re
     Ok(stream.write_all(response.as_bytes())?)
 }
 
-fn read_request(stream: &TcpStream) -> anyhow::Result<SttRequest> {
+fn embed(model: EmbeddingsModel, body: &[u8]) -> anyhow::Result<SttReply> {
+    let request: Value = serde_json::from_slice(body)?;
+    let texts = request["input"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let data: Vec<Value> = texts.map(|text| json!({ "embedding": model(text) })).collect();
+    Ok(SttReply::Json(json!({ "data": data })))
+}
+
+fn read_request(stream: &TcpStream) -> anyhow::Result<HttpRequest> {
     let mut reader = BufReader::new(stream);
     let lines = reader.by_ref().lines().map_while(Result::ok);
     let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
     let received = Instant::now();
     let start = head.first().context("the request is empty")?;
-    ensure!(start.starts_with(&format!("POST {PATH} ")), "unexpected request: {start}");
+    let path = start.strip_prefix("POST ").and_then(|rest| rest.split(' ').next());
+    let path = path.with_context(|| format!("unexpected request: {start}"))?.to_owned();
     let header = |wanted: &str| {
         let mut headers = head.iter().filter_map(|line| line.split_once(':'));
         let found = headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted));
@@ -247,7 +286,7 @@ fn read_request(stream: &TcpStream) -> anyhow::Result<SttRequest> {
     };
     let mut body = vec![0; header("Content-Length")?.parse()?];
     reader.read_exact(&mut body)?;
-    parse_form(header("Content-Type")?.to_owned(), body, received)
+    Ok(HttpRequest { path, content_type: header("Content-Type")?.to_owned(), body, received })
 }
 
 /// Parses a `multipart/form-data` body (RFC 7578).

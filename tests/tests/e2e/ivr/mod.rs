@@ -9,5 +9,6 @@ mod secret_dtmf_digits;
 mod slots_guide;
 mod speech_accuracy;
 mod speech_dialogue;
+mod speech_intents;
 mod speech_recognition;
 mod voice_bots;

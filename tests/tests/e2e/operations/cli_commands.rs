@@ -99,6 +99,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     change_configuration(&cli)?;
     manage_prompts_and_secrets(&cli)?;
     manage_tokens(&cli)?;
+    test_speech_menu(&cli)?;
     manage_flow_drafts(&mut cli)?;
     open_and_close(&cli)?;
     change_assignments(&cli)?;
@@ -168,6 +169,27 @@ fn manage_prompts_and_secrets(cli: &Cli) -> anyhow::Result<()> {
     cli.expect("secret list", json!([{ "name": "crm" }]))?;
     cli.expect("secret remove crm", json!({ "done": "removed" }))?;
     ensure!(cli.run("secret list")? == json!([]));
+    Ok(())
+}
+
+fn test_speech_menu(cli: &Cli) -> anyhow::Result<()> {
+    let step = "{ ask: welcome, intents: { billing: { phrases: invoice, queue: sales } } }";
+    let flow = format!("{{ kind: Flow, name: spoken, steps: [{step}] }}");
+    fs::write(cli.cluster.dir().join("spoken.yaml"), flow)?;
+    let sentences =
+        "text,intent\nMy invoice,billing\nMy money,billing\nAn invoice for pizza,\nPizza,\n";
+    fs::write(cli.cluster.dir().join("spoken.csv"), sentences)?;
+
+    let command = "flow test spoken spoken.csv -f spoken.yaml";
+    let expected = json!({
+        "meaning": "not-configured",
+        "accuracy": 0.5,
+        "covered": { "sentences": 2, "routed_correctly": 1, "rejected": 1 },
+        "confusions": [{ "expected": null, "intent": "billing", "sentences": 1 }],
+    });
+    cli.expect(command, expected)?;
+    ensure!(cli.text(&format!("{command} --min-accuracy 50"))?.contains("matched by phrases only"));
+    ensure!(cli.text(&format!("{command} --min-accuracy 51")).is_err());
     Ok(())
 }
 
