@@ -3,7 +3,7 @@
 
 use api_types::v1::{
     Action, Campaign, Centre, Condition, Document, FlowStep, ForwardRule, ForwardWhen, Mailbox,
-    Membership, Number, Queue, RequiredSkill, SkillLevel, Speech, StarCode, StarCodeAction, Target,
+    Membership, Number, Queue, RequiredSkill, SkillLevel, Speech, StarCode, StarCodeAction, Target, TemporaryAssignment,
     action, document, flow_step, target,
 };
 
@@ -30,6 +30,14 @@ pub(crate) struct DocumentReference<'a> {
     pub(crate) is_automatic_route: bool,
 }
 
+/// Returns the kind and the name of the document that a temporary assignment concerns.
+pub(crate) fn assignment_subject(assignment: &TemporaryAssignment) -> (&'static str, &str) {
+    match assignment.queue.as_str() {
+        "" => ("Skill", &assignment.skill),
+        queue => ("Queue", queue),
+    }
+}
+
 /// Accumulates the references of one document.
 #[derive(Default)]
 struct ReferenceCollector<'a>(Vec<DocumentReference<'a>>);
@@ -47,7 +55,7 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             collector.list("excluded_queues", "Queue", &agent.excluded_queues);
             collector.list("excluded_skills", "Skill", &agent.excluded_skills);
             for assignment in &agent.temporary_assignments {
-                let (kind, name) = super::temporary_assignments::subject(assignment);
+                let (kind, name) = assignment_subject(assignment);
                 collector.required("temporary_assignments".to_owned(), kind, name);
             }
         }

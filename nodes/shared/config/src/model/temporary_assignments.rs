@@ -7,21 +7,13 @@ use std::{borrow::Cow, sync::Arc};
 
 use api_types::v1::{Agent, Document, Membership, SkillLevel, TemporaryAssignment, document::Kind};
 
-use super::{document_store::DocumentStore, parsed_document::ParsedDocument};
+use super::{document_references::assignment_subject, document_store::DocumentStore, parsed_document::ParsedDocument};
 
 /// Returns the temporary assignments of an Agent document, and none for other kinds.
 pub(crate) fn of(document: &Document) -> &[TemporaryAssignment] {
     match &document.kind {
         Some(Kind::Agent(agent)) => &agent.temporary_assignments,
         _ => &[],
-    }
-}
-
-/// Returns the kind and the name of the document that an assignment concerns.
-pub(crate) fn subject(assignment: &TemporaryAssignment) -> (&'static str, &str) {
-    match assignment.queue.as_str() {
-        "" => ("Skill", &assignment.skill),
-        queue => ("Queue", queue),
     }
 }
 
@@ -62,7 +54,7 @@ pub(crate) fn keep(stored: &DocumentStore, submitted: &mut ParsedDocument) {
     let tenant = &submitted.document.tenant;
     let before = stored.get(&submitted.key).filter(|before| before.tenant == *tenant);
     let exists = |assignment: &&TemporaryAssignment| {
-        let (kind, name) = subject(assignment);
+        let (kind, name) = assignment_subject(assignment);
         stored.find(kind, tenant, name).is_some()
     };
     let kept = before.into_iter().flat_map(|before| of(before)).filter(exists);

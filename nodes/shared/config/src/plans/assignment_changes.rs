@@ -18,7 +18,7 @@ use crate::model::{
     document_store::{DocumentStore, is_draining},
     effective_config::{effective_agent, permanent_agent},
     parsed_document::{ParsedDocument, SourceLocation},
-    temporary_assignments::subject,
+    document_references::assignment_subject,
 };
 
 const TIER_MAX: u32 = 9;
@@ -42,7 +42,7 @@ pub fn plan_assignments(
     check_request(stored, tenant, request)?;
     let plan = edit_agents(stored, tenant, &request.agents, |agent| {
         for target in targets(stored, tenant, agent, request) {
-            agent.temporary_assignments.retain(|known| subject(known) != subject(&target));
+            agent.temporary_assignments.retain(|known| assignment_subject(known) != assignment_subject(&target));
             if request.minutes == 0 {
                 let team = team_of(stored, tenant, agent);
                 assign_permanently(agent, team, target);

@@ -15,9 +15,8 @@ use crate::checks::{consistency_checks::list_names, pending_change::RemovedDocum
 use crate::model::{
     document_index::{IndexTerm, REFERENCED_KINDS},
     document_kinds::{ConfigKey, DocumentKind, DocumentScope, kind_noun},
-    document_references::{DocumentReference, references},
+    document_references::{DocumentReference, assignment_subject, references},
     document_store::{DocumentStore, UniqueFieldValue, is_draining, memberships},
-    temporary_assignments,
 };
 use crate::{checks::recording_retention, model::document_kinds};
 
@@ -259,7 +258,7 @@ impl<'a> DeletedReferenceTargets<'a> {
                 agent.excluded_queues.retain(|queue| !self.is_removed("Queue", tenant, queue));
                 agent.excluded_skills.retain(|skill| !self.is_removed("Skill", tenant, skill));
                 agent.temporary_assignments.retain(|assignment| {
-                    let (kind, name) = temporary_assignments::subject(assignment);
+                    let (kind, name) = assignment_subject(assignment);
                     !self.is_removed(kind, tenant, name)
                 });
                 (&mut agent.queues, &mut agent.skills)
