@@ -65,6 +65,21 @@ impl<'a> Statement<'a> {
         self.db.fetch_all(sql, &self.params).await
     }
 
+    /// Returns the placeholder of the key of [`Self::fetch_each`]. No parameter may be added after it.
+    pub(crate) fn key_placeholder(&self) -> String {
+        format!("${}", self.params.len() + 1)
+    }
+
+    /// Runs the statement once for each key, like [`Database::fetch_each`].
+    pub(crate) async fn fetch_each<T: Decode>(
+        self,
+        sql: &str,
+        keys: impl Iterator<Item = Value>,
+    ) -> Result<Vec<T>, Error> {
+        let params = keys.map(|key| self.params.iter().cloned().chain([key]).collect()).collect();
+        self.db.fetch_each(sql, params).await
+    }
+
     pub(crate) async fn fetch_by_key<T: Decode>(self, sql: &str) -> Result<Vec<T>, Error> {
         self.db.fetch_by_key(sql, &self.params).await
     }

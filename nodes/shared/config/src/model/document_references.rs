@@ -3,8 +3,8 @@
 
 use api_types::v1::{
     Action, Campaign, Centre, Condition, Document, FlowStep, ForwardRule, ForwardWhen, Mailbox,
-    Membership, Number, Queue, RequiredSkill, SkillLevel, Speech, StarCode, StarCodeAction, Target, TemporaryAssignment,
-    action, document, flow_step, target,
+    Membership, Number, Queue, RequiredSkill, SkillLevel, Speech, StarCode, StarCodeAction, Target,
+    TemporaryAssignment, action, document, flow_step, target,
 };
 
 use super::document_kinds::report_subject_kind;

@@ -7,7 +7,10 @@ use std::{borrow::Cow, sync::Arc};
 
 use api_types::v1::{Agent, Document, Membership, SkillLevel, TemporaryAssignment, document::Kind};
 
-use super::{document_references::assignment_subject, document_store::DocumentStore, parsed_document::ParsedDocument};
+use super::{
+    document_references::assignment_subject, document_store::DocumentStore,
+    parsed_document::ParsedDocument,
+};
 
 /// Returns the temporary assignments of an Agent document, and none for other kinds.
 pub(crate) fn of(document: &Document) -> &[TemporaryAssignment] {

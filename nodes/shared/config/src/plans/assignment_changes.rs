@@ -15,10 +15,10 @@ use crate::checks::config_submitter::ConfigSubmitter;
 use crate::limits;
 use crate::model::{
     document_kinds,
+    document_references::assignment_subject,
     document_store::{DocumentStore, is_draining},
     effective_config::{effective_agent, permanent_agent},
     parsed_document::{ParsedDocument, SourceLocation},
-    document_references::assignment_subject,
 };
 
 const TIER_MAX: u32 = 9;
@@ -42,7 +42,9 @@ pub fn plan_assignments(
     check_request(stored, tenant, request)?;
     let plan = edit_agents(stored, tenant, &request.agents, |agent| {
         for target in targets(stored, tenant, agent, request) {
-            agent.temporary_assignments.retain(|known| assignment_subject(known) != assignment_subject(&target));
+            agent
+                .temporary_assignments
+                .retain(|known| assignment_subject(known) != assignment_subject(&target));
             if request.minutes == 0 {
                 let team = team_of(stored, tenant, agent);
                 assign_permanently(agent, team, target);

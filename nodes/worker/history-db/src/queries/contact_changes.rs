@@ -127,15 +127,15 @@ async fn visible_contacts(
     let ids: BTreeSet<i64> = rows.iter().map(|row| signed(row.contact_id)).collect();
     let mut statement = Statement::new(db, &task.tenant);
     // The concatenation keeps the planner from choosing an index that starts with the tenant.
-    let mut conditions =
-        vec![format!("c.contact_id IN {} AND c.tenant || '' = $1", id_list(&Vec::from_iter(ids)))];
+    let mut conditions = vec!["c.tenant || '' = $1".to_owned()];
     conditions.extend(is_contact_visible(&mut statement, task.visibility.as_ref()));
     let sql = format!(
-        "SELECT c.@columns, {} FROM stored_contacts c WHERE {}",
+        "SELECT c.@columns, {} FROM stored_contacts c WHERE {} AND c.contact_id = {}",
         result_column(true),
-        conditions.join(" AND ")
+        conditions.join(" AND "),
+        statement.key_placeholder()
     );
-    statement.fetch_all(&sql).await
+    statement.fetch_each(&sql, ids.into_iter().map(Value::from)).await
 }
 
 /// Adds what a CRM logs with a call, so that a sync needs no further request.

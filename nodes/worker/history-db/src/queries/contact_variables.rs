@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use api_types::v1::ContactRecord;
 
-use crate::{Database, Error, columns::signed, statement::id_list};
+use crate::{Database, Error, columns::signed};
 
 sql_row! {
     struct VariablesRow {
@@ -18,9 +18,9 @@ pub(super) async fn add_variables(
     db: &Database,
     contacts: &mut [ContactRecord],
 ) -> Result<(), Error> {
-    let ids: Vec<i64> = contacts.iter().map(|contact| signed(contact.contact_id)).collect();
-    let sql = format!("SELECT @columns FROM stored_contacts WHERE contact_id IN {}", id_list(&ids));
-    let rows: Vec<VariablesRow> = db.fetch_all(&sql, &[]).await?;
+    let keys = contacts.iter().map(|contact| vec![signed(contact.contact_id).into()]).collect();
+    let sql = "SELECT @columns FROM stored_contacts WHERE contact_id = $1";
+    let rows: Vec<VariablesRow> = db.fetch_each(sql, keys).await?;
 
     let mut variables: BTreeMap<_, _> =
         rows.into_iter().map(|row| (row.contact_id, row.variables)).collect();

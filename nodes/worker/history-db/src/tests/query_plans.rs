@@ -52,7 +52,7 @@ async fn the_rows_read_do_not_depend_on_statistics() {
         // Records that are repeated or late take other statements.
         store(&db, starts).await;
         drop(db);
-        assert_few_reads(&test, &format!("ingest, {statistics}")).await;
+        assert_few_reads(&test, "stored_agent_states", &format!("ingest, {statistics}")).await;
 
         reset_counters(&test).await;
         let task = HistoryQueryTask {
@@ -62,7 +62,7 @@ async fn the_rows_read_do_not_depend_on_statistics() {
             ..HistoryQueryTask::default()
         };
         test.open().answer(&task).await.expect("the change feed is read");
-        assert_few_reads(&test, &format!("change feed, {statistics}")).await;
+        assert_few_reads(&test, "contact_changes", &format!("change feed, {statistics}")).await;
 
         for team in ["", "team1"] {
             reset_counters(&test).await;
@@ -74,7 +74,12 @@ async fn the_rows_read_do_not_depend_on_statistics() {
                 ..HistoryQueryTask::default()
             };
             test.open().answer(&task).await.expect("the report succeeds");
-            assert_few_reads(&test, &format!("report of {team:?}, {statistics}")).await;
+            assert_few_reads(
+                &test,
+                "stored_agent_states",
+                &format!("report of {team:?}, {statistics}"),
+            )
+            .await;
         }
     }
 }
@@ -205,14 +210,15 @@ async fn reset_counters(test: &TestDatabase) {
     test.run_script("SELECT pg_stat_reset()");
 }
 
-async fn assert_few_reads(test: &TestDatabase, work: &str) {
+/// The work must have read rows of `read_table`, which shows that the counters have been reported.
+async fn assert_few_reads(test: &TestDatabase, read_table: &str, work: &str) {
     wait_for_counters(test).await;
     let sql = format!(
         "SELECT * FROM (SELECT t.relname, io.idx_blks_hit + io.idx_blks_read AS index_pages,
             t.seq_tup_read + (SELECT SUM(idx_tup_read) FROM pg_stat_user_indexes i
                 WHERE i.relid = t.relid) AS rows
         FROM pg_stat_user_tables t JOIN pg_statio_user_tables io USING (relid)) reads
-        WHERE rows > {} OR index_pages > {} OR relname = 'stored_agent_states' AND rows = 0",
+        WHERE rows > {} OR index_pages > {} OR relname = '{read_table}' AND rows = 0",
         BATCH_CALLS * ROWS_MAX,
         BATCH_CALLS * INDEX_PAGES_MAX
     );
