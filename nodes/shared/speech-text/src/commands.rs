@@ -8,7 +8,7 @@ use core_types::v1::{GrammarIntent, SpeechCommand};
 use crate::{
     language::{Language, WordList},
     tokenizer::{Boundary, Word, starts_with, words},
-    yes_no::{Answer, after_answer},
+    yes_no::{Answer, after_answer, find_answers},
 };
 
 /// A longer phrase of an intent is an example sentence and not a command.
@@ -28,12 +28,12 @@ struct Vocabulary {
 const ENGLISH: Vocabulary = Vocabulary {
     agent: "agent|agents|representative|rep|operator|human|person|advisor|adviser|receptionist|\
         customer service|member of staff|to someone|to somebody|with someone|with somebody",
-    agent_verbs: WordList("speak talk connect transfer"),
+    agent_verbs: WordList("speak talk connect connected transfer transferred"),
     repeat: "repeat|again|pardon|sorry|what|huh|excuse me|one more time|once more|options|\
         not understand|not hear|not catch|not get that",
     fillers: WordList(
         "get give put let through live real actual now right away rather prefer may said say \
-         come question menu beg quite damn customer",
+         come question menu beg quite damn customer wanna gimme",
     ),
 };
 
@@ -80,7 +80,9 @@ pub(crate) fn find_command(said: &[Word], language: Language) -> Option<SpeechCo
         return Some(SpeechCommand::Agent);
     }
     let (length, is_found) = vocabulary.read(said, vocabulary.repeat, language);
-    (is_found && length == said.len()).then_some(SpeechCommand::Repeat)
+    // "Uh-huh" is a yes, although "huh" asks for a repetition.
+    let is_request = is_found && length == said.len() && !find_answers(said, language).is_clear;
+    is_request.then_some(SpeechCommand::Repeat)
 }
 
 /// Returns the first intent that has a phrase which is nothing but a request for an agent. A menu that

@@ -199,8 +199,9 @@ impl Utterance<'_> {
         let is_text = self.grammar.slot_type() == SlotType::Text;
         let is_menu =
             self.grammar.slot_type() == SlotType::Unspecified && self.grammar.digits_max == 0;
+        let is_objection = find_answers(rest, self.language).has_disagreement;
         if (said == Some(Answer::Yes) && (is_text || (is_menu && is_clear)))
-            || (is_text && (is_negated || answers.has_doubt || is_filler(rest)))
+            || (is_text && (is_negated || answers.has_doubt || is_objection || is_filler(rest)))
         {
             return plain;
         }

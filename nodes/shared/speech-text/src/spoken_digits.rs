@@ -106,7 +106,9 @@ impl Reader<'_> {
 
             // In "I waited five minutes", the number may count something else.
             let has_unit = words.get(next).is_some_and(|word| {
-                word.boundary == Boundary::Word && !is_filler(&word.text, self.language)
+                word.boundary == Boundary::Word
+                    && !is_filler(&word.text, self.language)
+                    && !self.language.is_stop_word(&word.text)
             });
             let mut digits = groups.concat();
             let is_repeated =
@@ -225,7 +227,7 @@ fn is_filler(word: &str, language: Language) -> bool {
         Language::English => {
             "a the my it that is i would will say give you number account customer order code pin \
              zip score rating stars points please thanks thank yes yeah ok okay sure well so \
-             think guess then"
+             think guess then because"
         }
         Language::German => {
             "eine die das meine es ist lautet ich gebe würde sagen ihnen nummer kundennummer \

@@ -32,7 +32,7 @@ const ENGLISH: Vocabulary = Vocabulary {
     agreement: "correct|right|all right|alright|sure|ok|okay|exactly|absolutely|definitely|\
         certainly|of course|indeed|true|fine|go ahead|sounds good|i do|i did|i am|it is|please do|\
         uh huh|mm hmm|mm hm|mhm|mhmm|mmhmm|um hmm|no problem|why not|i think so|i believe so|\
-        i have|perfect|great|good|you got it",
+        i have|perfect|great|good|you got it|that is it|that is me|sure thing",
     disagreement: "wrong|incorrect|false|never|not|not at all|no way|rather not|not now|\
         something else|not yet|not think so|not believe so|not quite|not anymore|uh uh|nuh uh",
     guess: "probably|guess|suppose|think|kind of|sort of",
@@ -44,7 +44,7 @@ const GERMAN: Vocabulary = Vocabulary {
     no: "nein|nee|ne|nö",
     agreement: "richtig|genau|stimmt|korrekt|klar|sicher|natürlich|gerne|gern|ok|okay|gut|\
         in ordnung|einverstanden|selbstverständlich|auf jeden fall|kein problem|warum nicht|\
-        mhm|passt|perfekt|denke schon|glaube schon",
+        mhm|doch|passt|perfekt|denke schon|glaube schon",
     disagreement: "falsch|nicht|niemals|keinesfalls|auf keinen fall|lieber nicht|etwas anderes|\
         noch nicht|glaube nicht|denke nicht|nicht ganz",
     guess: "wahrscheinlich|vermutlich|eher|denke|glaube",

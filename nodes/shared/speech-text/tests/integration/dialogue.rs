@@ -28,7 +28,7 @@ fn confirmation_of_an_intent_accepts_a_correction() {
         &offering("billing", english()),
         "support: No, I need support | Support | no I need support | No, that's wrong, it's broken
          support?: Not billing, support | no support | Yes, but I also need support
-         yes: Yes | Yes, billing | Billing | my invoice | I think so | Yes, the invoice is broken
+         yes: Yes | Yes, billing | Billing | my invoice | I think so | Uh-huh | Yes, the invoice is broken
          no: No | No, not billing | No, that's wrong | No, I want to know the weather
          no?: Not billing
          yes?: Probably | Yes, but not today | Billing is wrong
@@ -66,8 +66,8 @@ fn confirmation_of_a_value_accepts_a_correction() {
     check(
         &offering("John Smith", slot(SlotType::Text)),
         "Joan Smith: No, it's Joan Smith | Joan Smith
-         yes: Yes, that's my name | John Smith
-         no: No, that's not my name | No, that's wrong
+         yes: Yes, that's my name | That's me | John Smith
+         no: No, that's not my name | No, that's wrong | No, that's spelled wrong
          silence: Thank you.",
     );
 }
@@ -82,7 +82,7 @@ fn agent_and_repeat_work_at_every_kind_of_question() {
             "!agent: Agent | Agent! Representative! Human! | I want to speak to a real person
              !agent: agent agent agent agent agent agent agent agent | Can I talk to someone?
              !agent: This is useless, get me an operator | No, I want an agent
-             !agent: Let me talk to a human about this mess
+             !agent: Let me talk to a human about this mess | I'd like to be transferred to an agent
              !repeat: Repeat | Could you say that again, please? | Pardon? | One more time
              !repeat: Sorry, I didn't catch that | What?",
         );

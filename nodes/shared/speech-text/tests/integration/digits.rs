@@ -73,7 +73,7 @@ fn single_digit_may_be_written_as_another_word() {
         &digits_grammar("en", 1, 1),
         "1: Won. | one
          2: to | Too.
-         4: For. | Probably a four | Let me think, 4 | I would go for four | Oh four
+         4: For. | Probably a four | Let me think, 4 | I would go for four | Oh four | four for sure
          8: Ate
          4?: Or...
          5?: Bye. | Bye! | I waited five minutes | 5, 5, 5
