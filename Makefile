@@ -32,7 +32,10 @@ dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
 ifeq ($(STT),whisper)
 	$(RUN_WHISPER) --prepare --env-file $(WHISPER_ENV)
-	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; env $$(cat $(WHISPER_ENV)) target/debug/cordboard dev --dir $(DIR) --demo --stt-url $(WHISPER_URL)
+	@# The cluster waits until the engine listens, because it would retry a failed prompt only after a minute.
+	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; \
+		until (: < /dev/tcp/127.0.0.1/$(WHISPER_PORT)) 2> /dev/null; do kill -0 $$! 2> /dev/null || exit 1; sleep 0.2; done; \
+		env $$(cat $(WHISPER_ENV)) target/debug/cordboard dev --dir $(DIR) --demo --stt-url $(WHISPER_URL)
 else
 	target/debug/cordboard dev --dir $(DIR) --demo $(if $(STT),--stt-url '$(STT)')
 endif

@@ -17,7 +17,8 @@ from faster_whisper.transcribe import Segment
 SAMPLE_RATE_HZ = 16_000
 FRAMES_PER_SECOND = 100
 WINDOW_SECONDS_MAX = 30
-WINDOW_SECONDS_MIN = 5
+# A window of five seconds takes a third less time, but causes more word errors.
+WINDOW_SECONDS_MIN = 10
 # The least silence that is encoded together with the audio before it.
 SILENCE_SECONDS_MIN = 2
 # The value of the log-Mel features for silence after speech at a normal level.

@@ -77,7 +77,6 @@ def _transcribe(model: Path, threads: int, job: Job) -> Transcript:
     options = {
         "language": job.language or None,
         "initial_prompt": job.prompt or None,
-        "beam_size": 1,
         "temperature": 0,
         "condition_on_previous_text": False,
         "max_new_tokens": min(NEW_TOKENS_MAX, 16 + int(seconds * TOKENS_PER_SECOND_MAX)),
@@ -101,7 +100,7 @@ def _transcribe_recording(
     """Returns the segments and the language of a recorded call, or None if nobody speaks."""
     if not get_speech_timestamps(audio, VAD_OPTIONS):
         return None
-    return whisper.transcribe_all(audio, vad_filter=True, vad_parameters=VAD_OPTIONS, **options)
+    return whisper.transcribe_all(audio, beam_size=1, vad_filter=True, vad_parameters=VAD_OPTIONS, **options)
 
 
 def _transcribe_answer(
@@ -111,9 +110,16 @@ def _transcribe_answer(
     probability = _speech_probability(audio)
     if probability < FAINT_SPEECH_PROBABILITY_MIN:
         return None
-    # An answer is one segment, whose ends are already trimmed. Whisper's own test for silence drops some single words.
     segments, language = whisper.transcribe_short(
-        audio * (LIVE_PEAK / np.abs(audio).max()), without_timestamps=True, no_speech_threshold=None, **options
+        audio * (LIVE_PEAK / np.abs(audio).max()),
+        # Beam search adds little time for so few words. A bonus for length would make it go on with the prompt's words.
+        beam_size=5,
+        length_penalty=0,
+        # An answer is one segment, and its ends are already trimmed.
+        without_timestamps=True,
+        # Whisper's own test for silence drops some one-word answers.
+        no_speech_threshold=None,
+        **options,
     )
     is_sure = all(segment.avg_logprob >= FAINT_SPEECH_LOG_PROBABILITY_MIN for segment in segments)
     return (segments, language) if is_sure or probability >= VAD_OPTIONS.threshold else None
