@@ -131,7 +131,7 @@ struct Backend {
 }
 
 enum Transport {
-    Http(HttpEngine),
+    Http(Box<HttpEngine>),
     Command(CommandEngine),
 }
 

@@ -169,7 +169,7 @@ impl EngineFlags<'_> {
                 let engine =
                     HttpEngine::new(http.unrestricted_client()?, url, self.model, key.transpose()?)
                         .with_context(|| format!("invalid {prefix}-url"))?;
-                Ok(Some(Transport::Http(engine)))
+                Ok(Some(Transport::Http(Box::new(engine))))
             }
         }
     }

@@ -60,7 +60,7 @@ impl StandIn {
     fn transport(&self) -> Transport {
         let client = direct_transport().unrestricted_client().expect("the client is built");
         let engine = HttpEngine::new(client, &self.url, "base", None);
-        Transport::Http(engine.expect("the URL is valid"))
+        Transport::Http(Box::new(engine.expect("the URL is valid")))
     }
 
     fn engine(&self, fallback: Option<&Self>, live_timeout: Duration) -> SttEngine {
