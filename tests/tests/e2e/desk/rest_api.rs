@@ -141,6 +141,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
+    request_callback(&centre.api)?;
 
     // These need an SMTP server.
     let untested = centre.api.untested();
@@ -319,11 +320,6 @@ fn control_calls(centre: &Centre) -> anyhow::Result<String> {
     })?;
     api.wait("GET /queues/support", "/callbacks", 1)?;
     api.expect(200, &format!("DELETE {call}/callback"))?;
-    let placed = api.expect(200, r#"POST /calls {"queue": "support", "to": "030 5551234"}"#)?;
-    let call = format!("/calls/{}", text(&placed["call_id"])?);
-    let patch = format!(r#"PATCH {call} {{"variables": {{"ticket": "T-9"}}}}"#);
-    api.check(&patch, "/variables/0/value", "T-9")?;
-    api.expect(200, &format!("DELETE {call}/callback"))?;
     api.wait("GET /calls", "/calls", json!([]))?;
 
     let (_, call) = centre.queue_call()?;
@@ -463,6 +459,15 @@ fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> any
         }
     }
     Ok(())
+}
+
+/// Runs after the history has been read, because it adds a contact.
+fn request_callback(api: &CheckedClient) -> anyhow::Result<()> {
+    let placed = api.expect(200, r#"POST /calls {"queue": "support", "to": "030 5551234"}"#)?;
+    let call = format!("/calls/{}", text(&placed["call_id"])?);
+    let patch = format!(r#"PATCH {call} {{"variables": {{"ticket": "T-9"}}}}"#);
+    api.check(&patch, "/variables/0/value", "T-9")?;
+    api.expect(200, &format!("DELETE {call}/callback")).map(drop)
 }
 
 /// Returns the ID of the call's recording.

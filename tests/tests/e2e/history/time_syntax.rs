@@ -71,14 +71,16 @@ fn every_request_reads_times_with_one_syntax_in_the_tenants_zone() -> anyhow::Re
         cookie.split(';').next().map(str::to_owned)
     })?;
     let session = Session { desk, cookie };
+    let token = cluster.query(&["token", "create", "crm", "--role", "admin"])?;
+    let token = token["token"].as_str().context("the token is missing")?;
 
-    check_all_time_fields(&session)?;
+    check_all_time_fields(&session, &Session { desk, cookie: format!("cordboard={token}") })?;
     check_days_and_intervals(&mut cluster, &session)
 }
 
 /// Sends each time field of each RPC an invalid text, which only the shared parser rejects in these
 /// words, and a valid one.
-fn check_all_time_fields(session: &Session) -> anyhow::Result<()> {
+fn check_all_time_fields(user: &Session, api_token: &Session) -> anyhow::Result<()> {
     let files = FileDescriptorSet::decode(proto::DESCRIPTORS)?.file;
     let messages: Vec<&DescriptorProto> = files.iter().flat_map(|it| &it.message_type).collect();
     let services = files.iter().flat_map(|file| &file.service);
@@ -86,6 +88,7 @@ fn check_all_time_fields(session: &Session) -> anyhow::Result<()> {
     for service in services.filter(|it| !INTERNAL_SERVICES.contains(&it.name())) {
         for rpc in &service.method {
             let method = format!("{}/{}", service.name(), rpc.name());
+            let session = if method == "Recordings/CreateRecordingLink" { api_token } else { user };
             let input = rpc.input_type().rsplit('.').next().unwrap_or_default();
             let message = messages.iter().find(|it| it.name() == input).context(method.clone())?;
             for field in time_fields(message)? {
