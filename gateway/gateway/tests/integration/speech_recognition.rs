@@ -9,7 +9,7 @@ use proto::v1::{
     SpeechGrammar, command::Kind, order::LegInstruction, play_audio::Announcement,
 };
 use speech::{Language, builtin_voice};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 use crate::{
@@ -59,6 +59,8 @@ impl SpeechFixture {
         packets[1..].chunks_exact_mut(2).for_each(<[_]>::reverse);
         for packet in packets {
             self.caller.rtp.send_to(&packet, self.rtp_address).await.unwrap();
+            // A long burst would overflow the buffer of the gateway's socket.
+            sleep(Duration::from_millis(2)).await;
         }
     }
 
@@ -74,12 +76,12 @@ impl SpeechFixture {
         }
     }
 
-    /// Returns the audio of the next RTP packet, or `None` if the gateway has stopped sending.
+    /// Returns the A-law audio of the next RTP packet, or `None` if the gateway has stopped sending.
     async fn next_audio(&self) -> Option<Vec<i16>> {
         let mut packet = [0; 400];
         let received = timeout(Duration::from_millis(500), self.caller.rtp.recv(&mut packet)).await;
         let length = received.ok()?.unwrap();
-        Some(packet[12..length].iter().map(|octet| g711::decode(Codec::Pcmu, *octet)).collect())
+        Some(packet[12..length].iter().map(|octet| g711::decode(Codec::Pcma, *octet)).collect())
     }
 
     fn reports(&self) -> Vec<ReportSpeech> {
@@ -192,15 +194,14 @@ async fn speech_after_a_pause_continues_the_answer() {
 async fn answer_that_matches_nothing_can_be_continued() {
     let mut fixture = SpeechFixture::start(1).await;
     let outcome = RecognitionOutcome::NoMatch;
-    let mut lengths = Vec::new();
+    let (sentence, mut earlier_samples) = (sentence(), 0);
     for _ in 0..2 {
-        fixture.say(&[sentence().repeat(2), vec![0xFF; 40 * 160]].concat()).await;
-        let PendingRecognition { request, reply, .. } = fixture.cluster.next_recognition().await;
-        lengths.push(request.samples.len());
+        fixture.say(&[sentence.repeat(2), vec![0xFF; 40 * 160]].concat()).await;
+        let pending = fixture.request_with(earlier_samples + sentence.len() * 3 / 2).await;
+        earlier_samples = pending.request.samples.len() / 2;
         let result = RecognitionResult { outcome: outcome.into(), ..RecognitionResult::default() };
-        reply.send(Ok(result)).unwrap();
+        pending.reply.send(Ok(result)).unwrap();
     }
-    assert!(lengths[1] > lengths[0] * 3 / 2, "{lengths:?}");
     assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, Some(outcome))]);
     fixture.gateway.stop().await;
 }

@@ -11,7 +11,6 @@ use proto::v1::{
     RecognitionOutcome::{EngineFailed, Match, NoMatch, NoSpeech, Uncertain},
     SlotType,
 };
-use speech::{Language, builtin_voice};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep, timeout},
@@ -58,9 +57,9 @@ fn rounded(ms: u64) -> u64 {
 
 /// Sends a packet every 20 ms. Without further phrases, the phone suppresses the silence.
 fn speak(phrases: &[Phrase]) -> mpsc::Receiver<TappedAudio> {
-    let clip = builtin_voice::find(Language::ALL[0], "number-9").unwrap();
-    let start = clip.samples().iter().position(|sample| sample.unsigned_abs() > 500).unwrap();
-    let word = &clip.samples()[start..][..WORD_MS as usize * 8];
+    // A sawtooth sounds like a vowel. Without the gap in each word, it would count as steady noise.
+    let mut word: Vec<i16> = (0..WORD_MS as i16 * 8).map(|n| (n % 64 - 32) * 200).collect();
+    word[1_120..1_280].fill(0);
     let phrase = |&(words, pause_ms): &Phrase| [word.repeat(words), vec![0; pause_ms as usize * 8]];
     let samples = phrases.iter().flat_map(phrase).collect::<Vec<_>>().concat();
     let (sender, audio) = mpsc::channel(10);

@@ -8,6 +8,8 @@ use speech_text::{Hyphen, SearchQuery, Spelling};
 use super::tokens::{self, TokenQuery, Tokenizer};
 use crate::{Dialect, statement::Statement};
 
+const CONDITIONS_PER_LEVEL: usize = 16;
+
 /// The conditions for one query.
 pub(super) struct TextConditions<'a> {
     dialect: Dialect,
@@ -118,6 +120,10 @@ impl<'a> TextConditions<'a> {
     }
 }
 
+/// Joins conditions with `OR`. A long list is nested, because SQLite limits an expression's depth.
 fn any(conditions: &[String]) -> String {
-    format!("({})", conditions.join(" OR "))
+    if conditions.len() <= CONDITIONS_PER_LEVEL {
+        return format!("({})", conditions.join(" OR "));
+    }
+    any(&conditions.chunks(CONDITIONS_PER_LEVEL).map(any).collect::<Vec<_>>())
 }
