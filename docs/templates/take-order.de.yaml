@@ -41,7 +41,8 @@ steps:
     intents: { yes: { jump: place }, no: { jump: product } }
     otherwise: { jump: agent }
   - label: place
-    http-lookup: https://shop.example.com/orders
+    say: one-moment
+  - http-lookup: https://shop.example.com/orders
     method: POST
     send: { caller: caller, address: address, product: product, quantity: quantity, day: day }
     keep: { status: status, order: order, total: total }

@@ -166,11 +166,11 @@ const CALLS = {
     [[{ dtmf: '4711#' }, {}], /^P dtmf lookup P queued:sales$/],
   ],
   takeOrder: [
-    [[...ORDER, ORDERED], /=text:\D*12.* =name:(apple juice|Apfelsaft|яблочный сок) P =number:3 P =date:2027-01-05 P speech lookup P P =digits:4711 P =money:25.50 EUR P ended/],
-    [[...ORDER, responds({ status: 'taken' }), FRIDAY, YES, YES, responds({ status: 'ordered' })], /lookup P P speech .*=date:2027-01-08 P speech lookup P P ended/],
+    [[...ORDER, ORDERED], /=text:\D*12.* =name:(apple juice|Apfelsaft|яблочный сок) P =number:3 P =date:2027-01-05 P speech one-moment lookup P P =digits:4711 P =money:25.50 EUR P ended/],
+    [[...ORDER, responds({ status: 'taken' }), FRIDAY, YES, YES, responds({ status: 'ordered' })], /lookup P P speech .*=date:2027-01-08 P speech one-moment lookup P P ended/],
     [[...ORDER, responds({ status: 'sold-out' }), AGENT], /lookup P P speech queued:sales$/],
     [[...ORDER, {}], /lookup P queued:sales$/],
-    [[{}, {}, {}, ...keys('1', '1'), {}, ...keys('12#'), {}, ...keys('0501#', '1', '1'), ORDERED], /=name:(still|питьевая).* =number:12 P =date:2027-01-05 P dtmf lookup .*ended/],
+    [[{}, {}, {}, ...keys('1', '1'), {}, ...keys('12#'), {}, ...keys('0501#', '1', '1'), ORDERED], /=name:(still|питьевая).* =number:12 P =date:2027-01-05 P dtmf one-moment lookup .*ended/],
     [[...ADDRESS, ...PRODUCT, TOMORROW, YES, says('No', 'Nein', 'Нет'), {}, {}, {}], /=date:2027-01-05 P speech P timeout .*queued:sales$/],
   ],
   bookAppointment: [
