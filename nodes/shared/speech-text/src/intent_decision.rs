@@ -10,7 +10,7 @@ use core_types::v1::{GrammarIntent, IntentExplanation, IntentScore, MatchReason,
 use crate::{
     intent_matching::{Ranking, rank},
     language::Language,
-    meaning::{CONFIRM_SCORE, Meaning, ROUTE_SCORE},
+    meaning::{CONFIRM_SCORE, Meaning, ROUTE_SCORE, is_keyword},
     negation::Negations,
     tokenizer::{Word, words},
     yes_no::Answer,
@@ -21,8 +21,6 @@ const ROUTE_MARGIN: u32 = 10;
 /// An intent is offered this far below `confirm-threshold` if a part of a keyword supports it, or if
 /// it is only the second offer.
 const NEAR_MISS: u32 = 10;
-/// A longer phrase is an example sentence, whose single words say little.
-const KEYWORD_WORDS_MAX: usize = 4;
 /// Fewer phrases teach the classifier little, so all of them count as keywords.
 const EXAMPLES_MIN: usize = 5;
 const EXPLAINED_INTENTS_MAX: usize = 3;
@@ -127,10 +125,6 @@ fn literal_intents(grammar: &SpeechGrammar, has_meaning: bool) -> Cow<'_, [Gramm
     intents.chain([(OUT_OF_SCOPE, &grammar.out_of_scope)]).map(literal).collect()
 }
 
-fn is_keyword(phrase: &str) -> bool {
-    phrase.split_whitespace().count() <= KEYWORD_WORDS_MAX && !phrase.ends_with(['.', '?', '!'])
-}
-
 fn decide_by_phrases(ranking: Option<&Ranking<'_>>) -> Decision {
     let Some(ranking) = ranking else { return Decision::nothing(MatchReason::NoIntent) };
     let reason = match (ranking.best, ranking.alternative) {
@@ -168,7 +162,7 @@ fn decide_by_meaning(
         return keywords.is_none().then(|| Decision::nothing(MatchReason::NoIntent));
     }
     let clear_keyword = keywords.filter(|it| it.is_certain).map(|it| it.best);
-    if clear_keyword.is_some_and(|name| score_of(name) + thresholds.margin > best.score) {
+    if clear_keyword.is_some_and(|name| meaning.contenders.iter().any(|it| it == name)) {
         return None;
     }
 

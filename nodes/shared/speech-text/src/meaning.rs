@@ -27,15 +27,24 @@ const KERNEL_DECAY: f32 = 1.5;
 const RIDGE: f32 = 0.1;
 /// The share of the closest phrase in a raw score. The regression has the rest.
 const CLOSEST_SHARE: f32 = 0.4;
-/// The derived threshold is a weighted sum of the raw scores that the menu gives to phrases of an
-/// intent that it lacks, and to new phrases of its own intents.
-const UNCOVERED_WEIGHT: f32 = 0.7;
-const COVERED_WEIGHT: f32 = 0.18;
-const THRESHOLD_BASE: f32 = 0.115;
-/// The lowest raw scores that are offered and routed. A menu with few phrases derives a low
-/// threshold, but is also wrong more often, so it confirms more.
-const CONFIRM_MIN: f32 = 0.35;
-const ROUTE_MIN: f32 = 0.47;
+/// The threshold for example sentences is a weighted sum of the raw scores that the menu gives to
+/// phrases of an intent that it lacks, and to new phrases of its own intents.
+const UNCOVERED_WEIGHT: f32 = 0.9;
+const COVERED_WEIGHT: f32 = 0.13;
+const THRESHOLD_BASE: f32 = 0.065;
+const SENTENCE_THRESHOLD_MIN: f32 = 0.25;
+/// The threshold for keywords is this multiple of the background sentences' raw score.
+const BACKGROUND_FACTOR: f32 = 1.25;
+const CONFIRM_MIN: f32 = 0.1;
+/// A menu whose own phrases score low is wrong more often, so it routes only from a higher raw
+/// score: `ROUTE_BASE - ROUTE_WEIGHT * covered`, up to `ROUTE_CAUTION_MAX`.
+const ROUTE_BASE: f32 = 0.8;
+const ROUTE_WEIGHT: f32 = 0.45;
+const ROUTE_CAUTION_MAX: f32 = 0.49;
+/// A class whose raw score trails the best by more than this clearly fits less well.
+const CONTENDER_GAP_MAX: f32 = 0.06;
+/// A longer phrase is an example sentence, whose single words say little.
+const KEYWORD_WORDS_MAX: usize = 4;
 /// Keeps the phrases themselves above the thresholds, even if two intents mean the same.
 const CONFIRM_MAX: f32 = 0.7;
 const CONFIRM_BAND_MIN: f32 = 0.01;
@@ -64,6 +73,8 @@ pub struct Meaning {
     /// The intents, the closest first.
     pub(crate) intents: Vec<IntentScore>,
     pub(crate) out_of_scope: Option<IntentScore>,
+    /// The names of the classes that fit about as well as the best one.
+    pub(crate) contenders: Vec<String>,
 }
 
 /// An intent, or the out-of-scope examples, whose name is empty.
@@ -120,8 +131,7 @@ impl IntentClassifier {
             class.weights = (0..embeddings.len()).map(weight).collect();
         }
 
-        let confirm_from = derive_threshold(&classes, &kernels, &inverse)?;
-        let route_from = (confirm_from + CONFIRM_BAND_MIN).max(ROUTE_MIN);
+        let (confirm_from, route_from) = derive_thresholds(&classes, &kernels, &inverse)?;
         Some(Self { classes, embeddings, decay, confirm_from, route_from })
     }
 
@@ -141,10 +151,13 @@ impl IntentClassifier {
         };
         let mut scores: Vec<_> = self.classes.iter().filter_map(score).collect();
         scores.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let raw_min = scores.first()?.0 - CONTENDER_GAP_MAX;
+        let contenders = scores.iter().filter(|(raw, _)| *raw >= raw_min);
+        let contenders = contenders.map(|(_, score)| score.intent.clone()).collect();
 
         let (mut out_of_scope, intents): (Vec<_>, Vec<_>) =
             scores.into_iter().map(|(_, score)| score).partition(|it| it.intent.is_empty());
-        Some(Meaning { intents, out_of_scope: out_of_scope.pop() })
+        Some(Meaning { intents, out_of_scope: out_of_scope.pop(), contenders })
     }
 
     /// Maps a raw score to the scale from 0 to 100 on which the default thresholds are fixed.
@@ -165,6 +178,11 @@ impl IntentClassifier {
 pub(crate) fn topics(grammar: &SpeechGrammar) -> impl Iterator<Item = &GrammarIntent> {
     let intents = grammar.intents.iter();
     intents.filter(|it| Answer::from_intent(&it.name).is_none() && !it.phrases.is_empty())
+}
+
+/// Returns true for a phrase that is a keyword and not an example sentence.
+pub(crate) fn is_keyword(phrase: &str) -> bool {
+    phrase.split_whitespace().count() <= KEYWORD_WORDS_MAX && !phrase.ends_with(['.', '?', '!'])
 }
 
 fn classes(grammar: &SpeechGrammar) -> Vec<Class> {
@@ -194,11 +212,11 @@ fn mean_distance_between_classes(classes: &[Class], embeddings: &[Embedding]) ->
     Some((sum / f64::from(pairs)) as f32).filter(|mean| *mean > 1e-4)
 }
 
-/// Returns the raw score that separates the requests that the menu covers from the others.
+/// Returns the raw scores from which an intent is offered, and from which a call is routed.
 ///
-/// Cross-validation estimates both. A phrase that is left out stands for a new sentence of its
-/// intent, and an intent that is left out stands for a request that the menu lacks.
-fn derive_threshold(classes: &[Class], kernels: &Matrix, inverse: &Matrix) -> Option<f32> {
+/// Cross-validation estimates how requests score. A phrase that is left out stands for a new sentence
+/// of its intent, and an intent that is left out stands for a request that the menu lacks.
+fn derive_thresholds(classes: &[Class], kernels: &Matrix, inverse: &Matrix) -> Option<(f32, f32)> {
     let intents = || classes.iter().filter(|class| !class.name.is_empty());
     let closest = |row: usize, class: &Class| {
         let others = class.rows.clone().filter(|column| *column != row);
@@ -222,9 +240,28 @@ fn derive_threshold(classes: &[Class], kernels: &Matrix, inverse: &Matrix) -> Op
         }
     }
 
-    let threshold =
-        THRESHOLD_BASE + UNCOVERED_WEIGHT * median(uncovered)? + COVERED_WEIGHT * median(covered)?;
-    threshold.is_finite().then(|| threshold.clamp(CONFIRM_MIN, CONFIRM_MAX))
+    let (covered, uncovered) = (median(covered)?, median(uncovered)?);
+    let for_sentences = THRESHOLD_BASE + UNCOVERED_WEIGHT * uncovered + COVERED_WEIGHT * covered;
+    let for_sentences = for_sentences.max(SENTENCE_THRESHOLD_MIN);
+
+    // Keywords resemble each other more than they resemble any sentence, so a menu of mostly
+    // keywords offers whatever scores clearly above the background sentences.
+    let background = (classes.last()?.rows.end..inverse.size()).map(|row| {
+        let score =
+            |it: &Class| raw_score(-it.weights[row] / inverse.row(row)[row], closest(row, it));
+        intents().map(score).fold(0.0, f32::max)
+    });
+    let for_keywords =
+        median(background.collect()).map_or(for_sentences, |it| BACKGROUND_FACTOR * it);
+    let phrases = || intents().flat_map(|intent| &intent.phrases);
+    let keyword_share =
+        phrases().filter(|it| is_keyword(it)).count() as f32 / phrases().count() as f32;
+    let keyword_weight = (2.0 * keyword_share - 1.0).max(0.0);
+
+    let confirm = keyword_weight * for_keywords + (1.0 - keyword_weight) * for_sentences;
+    let confirm = confirm.clamp(CONFIRM_MIN, CONFIRM_MAX);
+    let cautious = (ROUTE_BASE - ROUTE_WEIGHT * covered).min(ROUTE_CAUTION_MAX);
+    confirm.is_finite().then_some((confirm, cautious.max(confirm + CONFIRM_BAND_MIN)))
 }
 
 /// Returns the similarity of two embeddings, from 0 to 1.

@@ -34,6 +34,9 @@ const REJECTIONS: WordList = WordList(
 const REFUSAL_OPENINGS: WordList =
     WordList("no please do definitely anything everything other rather nein bitte нет только");
 
+/// The words after a negation that express doubt, and reject nothing.
+const DOUBTS: WordList = WordList("sure know sicher знаю уверен уверена");
+
 pub(crate) fn is_negation(word: &str, language: Language) -> bool {
     WordList(match language {
         Language::English => "not no never nothing neither nor none without except instead unable",
@@ -177,7 +180,8 @@ impl<'a> Negations<'a> {
     fn objections(&self) -> impl Iterator<Item = usize> {
         self.positions.iter().copied().filter(|&negation| {
             let is_alone = self.clause_words(negation).all(|it| self.positions.contains(&it));
-            let is_unsure = self.words.get(negation + 1).is_some_and(|next| next.text == "sure");
+            let is_unsure =
+                self.words.get(negation + 1).is_some_and(|it| DOUBTS.contains(&it.text));
             !is_alone && !is_unsure && !self.is_complaint(negation, &[])
         })
     }

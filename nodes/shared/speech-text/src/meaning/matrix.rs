@@ -22,6 +22,10 @@ impl Matrix {
         Self { rows }
     }
 
+    pub(super) const fn size(&self) -> usize {
+        self.rows.len()
+    }
+
     pub(super) fn row(&self, row: usize) -> &[f32] {
         &self.rows[row]
     }

@@ -157,6 +157,17 @@ fn keywords_route_unless_the_meaning_contradicts_them() {
 }
 
 #[test]
+fn keyword_menu_offers_an_intent_for_a_long_sentence_in_other_words() {
+    for model in [PLAIN, COMPRESSED] {
+        model.check(
+            &keywords(),
+            "billing? LowScore: yesterday your northern office took far too much money
+             - NoIntent: yesterday your northern office sent far too many flowers",
+        );
+    }
+}
+
+#[test]
 fn out_of_scope_examples_reject_similar_requests() {
     let mut menu = sentences();
     let request = "I want to join, new account, new contract";
