@@ -126,6 +126,9 @@ struct IvrFlowSimulator {
     last_command_number: u64,
     steps_left: usize,
     announcement: Option<Announcement>,
+    /// The number of the last announcement that was played. Like a gateway, the simulation does not
+    /// play it again when an order repeats it.
+    played_number: u32,
     /// True if the caller has heard a prompt since their last DTMF input. Until then they send
     /// nothing more, so that a pause can end their previous entry.
     is_prompted: bool,
@@ -235,6 +238,7 @@ impl IvrFlowSimulator {
             now: at,
             last_command_number: 0,
             announcement: None,
+            played_number: 0,
             is_prompted: true,
             recording: None,
             recognition: None,
@@ -292,6 +296,7 @@ impl IvrFlowSimulator {
             return StepOutcome::Finished;
         }
         if let Some(Announcement { parts, language, number, .. }) = self.announcement.take() {
+            self.played_number = number;
             // An empty announcement only asks the gateway to confirm a pause.
             if !parts.is_empty() {
                 self.is_prompted = true;
@@ -440,7 +445,7 @@ impl IvrFlowSimulator {
                 }
                 self.recording = record.map(|record| record.number);
                 self.announcement = announcement
-                    .filter(|played| order.leg == CALLER && played.tell)
+                    .filter(|it| order.leg == CALLER && it.tell && it.number != self.played_number)
                     .or(self.announcement.take());
                 continue;
             }

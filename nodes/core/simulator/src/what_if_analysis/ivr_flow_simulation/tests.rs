@@ -1,5 +1,5 @@
 use core_types::v1::{
-    Action, Flow, FlowStep, Question, Queue, Speech, SpeechIntent, SpeechPart, SpokenAs, Target,
+    Action, Flow, FlowKey, FlowStep, Question, Queue, Speech, SpeechIntent, SpeechPart, SpokenAs, Target,
     action, flow_step, target,
 };
 
@@ -94,6 +94,25 @@ fn sentences_and_keys_answer_a_speech_menu_and_its_confirmation() {
         let last = trace.last().map(|entry| &entry.event);
         assert_eq!(last, Some(&IvrTraceEvent::Queued(queue.to_owned())), "{trace:?}");
     }
+}
+
+#[test]
+fn key_that_ends_the_listening_does_not_replay_the_question() {
+    let mut documents = speech_menu();
+    for document in &mut documents {
+        if let Document::Flow(flow) = document
+            && let Some(flow_step::Kind::Ask(question)) = &mut flow.steps[0].kind
+        {
+            let action = Some(action::Kind::Jump("pause".to_owned()).into());
+            question.keys.push(FlowKey { key: "1".to_owned(), again: false, action });
+            let kind = Some(flow_step::Kind::WaitSeconds(1));
+            flow.steps.push(FlowStep { label: "pause".to_owned(), kind, ..FlowStep::default() });
+        }
+    }
+    let call = IvrTestCall { number: "1".to_owned(), at: 1_000_000, ..IvrTestCall::default() };
+    let trace = simulate_flow(documents, call, [press("1")].into()).expect("the flow is valid");
+    let is_prompt = |entry: &&IvrTraceEntry| matches!(entry.event, IvrTraceEvent::PromptsPlayed { .. });
+    assert_eq!(trace.iter().filter(is_prompt).count(), 1, "{trace:?}");
 }
 
 #[test]
