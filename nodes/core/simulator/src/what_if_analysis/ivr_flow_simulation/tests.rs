@@ -1,6 +1,6 @@
 use core_types::v1::{
-    Action, Flow, FlowKey, FlowStep, Question, Queue, Speech, SpeechIntent, SpeechPart, SpokenAs, Target,
-    action, flow_step, target,
+    Action, Flow, FlowKey, FlowStep, Question, Queue, Speech, SpeechIntent, SpeechPart, SpokenAs,
+    Target, action, flow_step, target,
 };
 
 use super::*;
@@ -111,7 +111,8 @@ fn key_that_ends_the_listening_does_not_replay_the_question() {
     }
     let call = IvrTestCall { number: "1".to_owned(), at: 1_000_000, ..IvrTestCall::default() };
     let trace = simulate_flow(documents, call, [press("1")].into()).expect("the flow is valid");
-    let is_prompt = |entry: &&IvrTraceEntry| matches!(entry.event, IvrTraceEvent::PromptsPlayed { .. });
+    let is_prompt =
+        |entry: &&IvrTraceEntry| matches!(entry.event, IvrTraceEvent::PromptsPlayed { .. });
     assert_eq!(trace.iter().filter(is_prompt).count(), 1, "{trace:?}");
 }
 
