@@ -68,11 +68,11 @@ async function playDialogue(page) {
   await panel.getByLabel('Date and time').fill('2027-01-04T09:00');
   await button(panel, 'Start call').click();
   await say(page, 'Purple', 'Enter the day and the month.');
-  await say(page, 'Tomorrow', /Did you mean Tue,? 5 Jan 2027/);
-  await say(page, 'No, on Friday', /Did you mean Fri,? 8 Jan 2027/);
+  await say(page, 'Tomorrow', /Did you mean: Tue,? 5 Jan 2027/);
+  await say(page, 'No, on Friday', /Did you mean: Fri,? 8 Jan 2027/);
   await say(page, 'Yes', 'Which size?');
   await say(page, 'Please repeat that', 'You ask to hear the question again.');
-  await say(page, 'A big one', 'Did you mean large');
+  await say(page, 'A big one', 'Did you mean: large');
   await checkPage(page, 'ivr-slot-test');
   await button(panel, '1').click();
   await waitVisible(panel.getByText('You wait in the queue Sales.'));

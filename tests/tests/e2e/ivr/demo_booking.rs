@@ -6,7 +6,8 @@ use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tests::{
     audio::test_tones,
-    condition_polling::{DEFAULT_TIMEOUT, wait_for, wait_for_command_with_timeout},
+    condition_polling::{DEFAULT_TIMEOUT, wait_for_command_with_timeout},
+    fixtures::speech_fixture::wait_for_prompts,
     phones::test_caller::TestCaller,
     processes::dev_cluster::{DevCluster, DevClusterOptions},
 };
@@ -35,12 +36,7 @@ fn caller_books_with_keys_without_an_engine() -> anyhow::Result<()> {
         documents.insert(format!("--- {{ kind: Prompt, name: {name}, file: {name}.wav }}\n"));
     }
     cluster.apply(&documents.into_iter().collect::<String>())?;
-    wait_for("the gateway has all prompts", || {
-        let version = cluster.metric("g1", "cordboard_gateway_directory_version").ok()?;
-        let latest = cluster.metric("n1", "cordboard_node_directory_version").ok()?;
-        let missing = cluster.metric("g1", "cordboard_gateway_prompts_missing").ok()?;
-        (version == latest && missing == 0.0).then_some(())
-    })?;
+    wait_for_prompts(&mut cluster, "g1")?;
 
     let caller = TestCaller::open(&cluster.ports)?;
     let (call, _) = caller.call(cluster.sip(1), NUMBER)?;

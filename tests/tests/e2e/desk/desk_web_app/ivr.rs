@@ -6,7 +6,7 @@ use anyhow::{anyhow, bail, ensure};
 use tests::{
     audio::test_tones,
     condition_polling::{wait_for, wait_for_command},
-    fixtures::speech_fixture::synthesise,
+    fixtures::speech_fixture::{synthesise, wait_for_prompts},
     phones::{sip_test_phone::TestCallState, test_caller::TestCaller},
     port_reservation::ReservedPortRange,
     processes::dev_cluster::{DevCluster, DevClusterOptions},
@@ -161,6 +161,7 @@ fn manager_improves_a_speech_menu_and_tests_slot_questions() -> anyhow::Result<(
     test_tones::write_wav(&cluster.dir().join("question.wav"), QUESTION_HZ, 30_000)?;
     test_tones::write_wav(&cluster.dir().join("confirmation.wav"), CONFIRMATION_HZ, 30_000)?;
     apply(&cluster, SPEECH_MENU)?;
+    wait_for_prompts(&mut cluster, "g1")?;
     let (caller, gateway) = (TestCaller::open(&cluster.ports)?, cluster.sip(1));
     std::thread::scope(|scope| {
         let calls = scope.spawn(|| call_speech_menu(&caller, gateway, &engine));
