@@ -7,7 +7,7 @@ use super::flow_lookahead::{fallback_destination, is_destination};
 use super::flow_steps::execute_flow_action;
 use super::speech_input::reject_utterance;
 use super::{IvrHooks, end_flow, flow_of};
-use crate::config_document::{self, action};
+use crate::config_document::{self, Action, action};
 use crate::context::Context;
 use crate::slab_table::CallKey;
 
@@ -49,8 +49,16 @@ fn request_agent(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Quest
     let operator = question.keys.iter().find(|option| option.key == OPERATOR_KEY);
     let operator = operator.and_then(|option| action(&option.action));
     let operator = operator.filter(|action| is_destination(action)).cloned();
-    match operator.or_else(|| fallback_destination(cx, key)) {
+    let destination = operator.or_else(|| fallback_destination(cx, key));
+    match destination.or_else(|| first_queue(question)) {
         Some(action) => execute_flow_action(cx, key, &action),
         None => reject_utterance(cx, key, question),
     }
+}
+
+/// Returns the first option of a menu that leads to a queue. Any agent is better than none.
+fn first_queue(question: &Question) -> Option<Action> {
+    let keys = question.keys.iter().map(|option| &option.action);
+    let options = keys.chain(question.intents.iter().map(|intent| &intent.action));
+    options.filter_map(action).find(|action| matches!(action, Action::MoveTo(_))).cloned()
 }
