@@ -107,7 +107,7 @@ export const AGENT_PICTURES = {
     const customer = await centre.visit('/call');
     await waitForText(customer, 'Connected');
     await button(customer, 'Call').click();
-    await waitForText(anna, 'Record of');
+    await anna.getByText('Record of').waitFor();
     await phone.getByRole('button', { name: 'Answer' }).click();
     await phone.getByRole('button', { name: 'Hold' }).waitFor();
   }),
