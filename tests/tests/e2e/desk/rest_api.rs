@@ -34,7 +34,7 @@ use checked_client::CheckedClient;
 
 /// `ANNA`, `BORIS` and `CALLER` stand for the ports of the phones, and `CRM` for an HTTP server.
 const CONFIG: &str = "\
---- { kind: Centre, name: main, country: DE, dispositions: [sold] }
+--- { kind: Centre, name: main, country: DE, dispositions: [sold], alert_resolve_seconds: 1 }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
 --- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, recording: always, script_fields: [{ name: order, format: number }] }
 --- { kind: Queue, name: sales }

@@ -143,6 +143,7 @@ fn valid_request(method: &str) -> Value {
         }
         "Flows/TestFlow" => json!({ "flow": "it" }),
         "Retention/CreateLegalHold" => json!({ "reason": "A lawsuit", "agent": "root" }),
+        "Tokens/CreateScopedToken" => json!({ "scopes": ["calls"] }),
         "Transcripts/SearchTranscripts" => json!({ "query": "refund" }),
         _ if method.starts_with("Campaigns/") => json!({ "name": "it" }),
         _ => json!({}),

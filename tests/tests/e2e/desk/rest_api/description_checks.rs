@@ -23,10 +23,10 @@ pub(super) fn subscribe_to_all_events(Centre { api, crm, .. }: &Centre) -> anyho
         "kind": "Webhook",
         "name": "everything",
         "url": format!("http://{}/", crm.address),
-        "secret": "crm-signing",
         "events": event_types(api),
     });
-    api.expect(200, &format!("POST /config {webhook}")).map(drop)
+    api.expect(200, &format!("POST /config {webhook}"))?;
+    api.expect(200, "POST /webhooks/everything/signing-key").map(drop)
 }
 
 /// Checks that the webhook `everything` has had every type of event, and that each is as documented.
