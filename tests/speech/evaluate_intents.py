@@ -198,7 +198,8 @@ def evaluate(
     options: argparse.Namespace, baseline: NearestNeighbours, intents: dict[str, Intent], oos: list[str], examples: int
 ) -> dict[str, dict[str, float]]:
     """Returns the figures of Cordboard and of the baseline for random menus."""
-    rng, rows = random.Random(options.seed), collections.defaultdict(list)
+    rng = random.Random(options.seed)
+    rows: dict[str, list[tuple[Sentence, Result]]] = collections.defaultdict(list)
     for _ in range(options.menus):
         names = rng.sample(sorted(intents), options.intents)
         menu = build_menu(names, intents, examples)
