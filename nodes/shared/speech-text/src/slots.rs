@@ -16,6 +16,7 @@ mod free_text;
 mod lexer;
 mod mentions;
 mod numbers;
+mod text_correction;
 mod time;
 mod token;
 mod vocabulary;
@@ -79,8 +80,7 @@ pub fn parse(slot_type: SlotType, text: &str, context: &SlotContext<'_>) -> Opti
         SlotType::Amount => {
             mentions::choose(&amount::AmountGrammar(vocabulary), &tokens(), context.offered)
         }
-        SlotType::Text => {
-            free_text::clean(text, vocabulary).map(|value| SlotValue { value, alternative: None })
-        }
+        SlotType::Text => free_text::clean(text, vocabulary, context.offered)
+            .map(|value| SlotValue { value, alternative: None }),
     }
 }

@@ -284,7 +284,7 @@ fn lone_part(tokens: &[Token]) -> Parsed<'_, Phrase<DateFields>> {
         | [In, Number(_), ref rest @ ..] => (Phrase::Unusable, rest),
         // "The first available day" and "for two people".
         [Ordinal(1 | 2), Other, ref rest @ ..]
-        | [Number(_), Other | Unit(_) | Currency | Minutes, ref rest @ ..]
+        | [Number(_), Other | Unit(_) | Currency | Minutes | Later(_), ref rest @ ..]
         | [Period(_) | NamedHour(_), ref rest @ ..] => (Phrase::Unrelated, rest),
         [Ordinal(number), ref rest @ ..] => (Phrase::Explicit(day(number)), rest),
         [Number(number), ref rest @ ..] => {

@@ -1,6 +1,9 @@
 //! Removes the words around a name, an address or other free text. The rest keeps its spelling.
 
-use super::vocabulary::{FreeTextWords, Vocabulary};
+use super::{
+    text_correction,
+    vocabulary::{FreeTextWords, Vocabulary},
+};
 use crate::{
     language::HESITATIONS,
     tokenizer::{Boundary, Word, starts_with, words},
@@ -18,8 +21,9 @@ const MAX_EMAIL_WORDS: usize = 6;
 /// Fewer single letters are more likely initials than a spelled word.
 const MIN_SPELLED_LETTERS: usize = 3;
 
-/// Returns the value in `text` on one line, or `None` if the caller gave none.
-pub(super) fn clean(text: &str, vocabulary: &Vocabulary) -> Option<String> {
+/// Returns the value in `text` on one line, or `None` if the caller gave none. If a value was
+/// `offered`, `text` is read as a correction of it.
+pub(super) fn clean(text: &str, vocabulary: &Vocabulary, offered: &str) -> Option<String> {
     let phrases = &vocabulary.free_text;
     // "Er" and "um" are also words, so only those that punctuation sets off are hesitations.
     let all: Vec<Word> = words(text, vocabulary.language).collect();
@@ -32,27 +36,47 @@ pub(super) fn clean(text: &str, vocabulary: &Vocabulary) -> Option<String> {
     let spoken: Vec<Word> =
         (0..all.len()).filter(|index| !is_hesitation(*index)).map(|it| all[it].clone()).collect();
 
-    let answer = after_corrections(&spoken, phrases);
+    let (withdrawn, answer) = split_at_correction(&spoken, phrases);
+    let mut value = value_in(text, answer, phrases)?;
+    // A shorter second attempt, as in "12 Mill Road, no, 14", may correct only a part.
+    if let Some(first) = value_in(text, withdrawn, phrases)
+        && value.split(' ').count() < first.split(' ').count()
+    {
+        value = text_correction::apply(&first, &value)?;
+    }
+    if !offered.is_empty() {
+        value = text_correction::apply(offered, &value)?;
+    }
+    (value.chars().count() <= MAX_TEXT_CHARS).then_some(value)
+}
+
+fn value_in(text: &str, answer: &[Word], phrases: &FreeTextWords) -> Option<String> {
     let value = without_closing(without_introduction(text, answer, phrases), phrases);
     let is_only = |list: &str| phrase_length(value, list) == Some(value.len());
-    if value.is_empty() || is_only(phrases.refusals) || is_only(phrases.interjections) {
+    let is_objection = phrase_length(value, phrases.objections).is_some();
+    if value.is_empty()
+        || is_objection
+        || is_only(phrases.refusals)
+        || is_only(phrases.interjections)
+    {
         return None;
     }
     let has_parts = subject_length(answer, phrases).is_some();
     let value = if has_parts { without_subjects(value, phrases) } else { value.to_vec() };
-    let value = with_spelling(text, &value, phrases);
-    (value.chars().count() <= MAX_TEXT_CHARS).then_some(value)
+    Some(with_spelling(text, &value, phrases)).filter(|it| it.chars().count() <= MAX_TEXT_CHARS)
 }
 
-/// Returns the words after the last clause such as "no, wait".
-fn after_corrections<'a>(words: &'a [Word], phrases: &FreeTextWords) -> &'a [Word] {
-    let restart = (1..words.len()).rev().find_map(|index| {
-        let rest = &words[index + phrase_length(&words[index..], phrases.corrections)?..];
+/// Returns the words before the first clause such as "no, wait", and those after the last one.
+fn split_at_correction<'a>(words: &'a [Word], phrases: &FreeTextWords) -> (&'a [Word], &'a [Word]) {
+    let mut corrections = (1..words.len()).filter_map(|start| {
+        let end = start + phrase_length(&words[start..], phrases.corrections)?;
         // "No. 5" and a final "sorry" correct nothing.
-        let is_clause = ends_clause(&words[index..]) && rest.first()?.boundary == Boundary::Clause;
-        is_clause.then_some(rest)
+        let is_clause =
+            ends_clause(&words[start..]) && words.get(end)?.boundary == Boundary::Clause;
+        is_clause.then_some(start..end)
     });
-    restart.unwrap_or(words)
+    let Some(first) = corrections.next() else { return (&[], words) };
+    (&words[..first.start], &words[corrections.next_back().map_or(first.end, |last| last.end)..])
 }
 
 fn without_introduction<'a>(
@@ -75,7 +99,9 @@ fn without_introduction<'a>(
     while phrase_length(words, phrases.refusals) != Some(words.len()) {
         let interjection = phrase_length(words, phrases.interjections).filter(|length| {
             let rest = &words[*length..];
-            ends_clause(rest) || introduction(rest).is_some()
+            ends_clause(rest)
+                || introduction(rest).is_some()
+                || phrase_length(rest, phrases.interjections).is_some()
         });
         let Some(length) = introduction(words).or(interjection) else { break };
         words = &words[length..];

@@ -29,6 +29,16 @@ pub(super) struct TimeFields {
     period: Option<token::Period>,
     /// A time that this one corrects. In "8 p.m., no, nine", nine is in the evening too.
     near: Option<i64>,
+    change: Option<Change>,
+}
+
+/// A correction that names no hour.
+#[derive(Clone, Copy)]
+enum Change {
+    /// The minutes after the earlier time, as in "an hour later".
+    Shift(i64),
+    /// The minutes after the earlier time's full hour, as in "no, half past".
+    FromHour(i64),
 }
 
 /// A reading of a clock.
@@ -46,6 +56,10 @@ impl Grammar for TimeGrammar {
         let language = self.0.language;
         if let Some(rest) = date::skip_date(tokens) {
             return Some((Phrase::Unrelated, rest));
+        }
+        if let Some((change, rest)) = change(tokens) {
+            let fields = TimeFields { change: Some(change), ..TimeFields::default() };
+            return Some((Phrase::Explicit(fields), rest));
         }
         match tokens {
             [Period(period), rest @ ..] => {
@@ -70,10 +84,22 @@ impl Grammar for TimeGrammar {
     fn merge(first: TimeFields, second: TimeFields) -> Option<TimeFields> {
         // The period next to the clock is said last in "tonight at 8 p.m.".
         let period = second.period.or(first.period);
-        Some(TimeFields { clock: either(first.clock, second.clock)?, period, near: None })
+        let clock = either(first.clock, second.clock)?;
+        // A change applies to another mention, so it is not a part of that one.
+        second.change.is_none().then_some(TimeFields { clock, period, ..first })
     }
 
     fn complete(fields: TimeFields, neighbour: TimeFields) -> TimeFields {
+        if let (None, Some(change), Some(time)) =
+            (fields.clock, fields.change, times(neighbour).first())
+        {
+            let minutes = match change {
+                Change::Shift(minutes) => time + minutes,
+                Change::FromHour(minutes) => time - time % HOUR + minutes,
+            };
+            let clock = Some(Clock { minutes: minutes.rem_euclid(DAY), is_24_hour: true });
+            return TimeFields { clock, ..fields };
+        }
         match (fields.clock, neighbour.clock) {
             (None, clock) if fields.period.is_some() => TimeFields { clock, ..fields },
             (None, _) => fields,
@@ -91,7 +117,7 @@ impl Grammar for TimeGrammar {
         // "No, in the morning" may move the time to the other half of the day.
         let clock = Some(Clock { minutes: minutes % HALF_DAY, is_24_hour: false });
         let period = if minutes < HALF_DAY { token::Period::Morning } else { token::Period::Pm };
-        Some(TimeFields { clock, period: Some(period), near: None })
+        Some(TimeFields { clock, period: Some(period), ..TimeFields::default() })
     }
 
     fn readings(&self, fields: TimeFields) -> Vec<String> {
@@ -129,6 +155,23 @@ fn times(fields: TimeFields) -> Vec<i64> {
     }
 }
 
+/// Reads "half an hour later", or "half past" without an hour.
+fn change(tokens: &[Token]) -> Parsed<'_, Change> {
+    Some(match *tokens {
+        [Later(unit), ref rest @ ..] => (Change::Shift(unit), rest),
+        [Number(count), Later(unit), ref rest @ ..] => (Change::Shift(count.value * unit), rest),
+        [Quarters(count), Later(unit), ref rest @ ..] => (Change::Shift(count * unit / 4), rest),
+        _ => match minutes(tokens)? {
+            (count @ ..HOUR, [side @ (After | Before | To), rest @ ..])
+                if rest.starts_with(&[Pause]) =>
+            {
+                (Change::FromHour(if *side == After { count } else { -count }), rest)
+            }
+            _ => return None,
+        },
+    })
+}
+
 fn time_of_day(tokens: &[Token], language: Language) -> Parsed<'_, Phrase<TimeFields>> {
     let start = skip(tokens, At);
     let (clock, rest) = relative_clock(start, language).or_else(|| digital_clock(start))?;
@@ -151,7 +194,7 @@ fn time_of_day(tokens: &[Token], language: Language) -> Parsed<'_, Phrase<TimeFi
         (None, _) if !is_explicit && used.len() == 1 => Phrase::Unrelated,
         (None, _) => Phrase::Unusable,
         (Some(_), _) => {
-            let fields = TimeFields { clock, period, near: None };
+            let fields = TimeFields { clock, period, ..TimeFields::default() };
             if is_explicit { Phrase::Explicit(fields) } else { Phrase::Bare(fields) }
         }
     };

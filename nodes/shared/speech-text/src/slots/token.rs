@@ -49,6 +49,8 @@ pub(super) enum Token {
     NamedHour(i64),
     OClock,
     Minutes,
+    /// "Hours later" is 60, and "minutes earlier" is -1.
+    Later(i64),
     Period(Period),
     At,
     /// "From", which starts a range in "from ten to five". The lexer replaces it.
@@ -65,7 +67,7 @@ pub(super) enum Token {
     Not,
     /// A word that withdraws what was said before it.
     No,
-    /// A word such as "sorry", after which a value replaces the earlier ones.
+    /// A word such as "sorry" or "so", after which a value replaces the earlier ones.
     Correction,
     Or,
     /// A word such as "between" or "a few", after which a value is not exact.

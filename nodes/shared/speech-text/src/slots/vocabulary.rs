@@ -51,6 +51,8 @@ pub(super) struct FreeTextWords {
     pub(super) corrections: &'static str,
     /// Whole answers that contain no value, such as "I do not know".
     pub(super) refusals: &'static str,
+    /// The beginnings of answers such as "why do you need that?".
+    pub(super) objections: &'static str,
 }
 
 /// The vocabulary of all other languages.
@@ -72,6 +74,7 @@ static DIGITS_ONLY: Vocabulary = Vocabulary {
         closings: "",
         corrections: "",
         refusals: "",
+        objections: "",
     },
     index: OnceLock::new(),
 };

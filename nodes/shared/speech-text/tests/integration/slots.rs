@@ -86,6 +86,20 @@ fn a_correction_keeps_the_rest_of_the_offered_value() {
         (SlotType::Time, "08:30", "No, in the evening.", "20:30"),
         (SlotType::Time, "20:30", "No, nine.", "21:00 or 09:00"),
         (SlotType::Time, "20:30", "No, later.", "-"),
+        (SlotType::Time, "15:00", "No, half past.", "15:30"),
+        (SlotType::Time, "15:00", "No, quarter to.", "14:45"),
+        (SlotType::Time, "11:30", "No, an hour later.", "12:30"),
+        (SlotType::Time, "15:00", "Half an hour earlier, please.", "14:30"),
+        (SlotType::Time, "", "An hour later.", "-"),
+        (SlotType::Text, "12 Mill Road", "No, 14.", "14 Mill Road"),
+        (SlotType::Text, "12 Mill Road, Leeds", "No, Mill Lane.", "12 Mill Lane, Leeds"),
+        (SlotType::Text, "12 Mill Road, Flat 3", "No, 14.", "-"),
+        (SlotType::Text, "John Smith", "No, Smythe.", "John Smythe"),
+        (SlotType::Text, "John Smith", "No, S-M-Y-T-H.", "John Smyth"),
+        (SlotType::Text, "John Smith", "No, Jones.", "-"),
+        (SlotType::Text, "John Smith", "No, it's Peter Jones.", "Peter Jones"),
+        (SlotType::Text, "John Smith", "No, you misheard me.", "-"),
+        (SlotType::Text, "John Smith", "Spot on.", "-"),
     ] {
         let context = SlotContext { offered, ..context("en", TODAY) };
         assert_eq!(summary(slot_type, text, &context), expected, "{text} after {offered}");
@@ -172,7 +186,7 @@ fn random_words_give_a_valid_value_or_none() {
                 text += words[random.usize(..words.len())];
                 text += [" ", " ", " ", " ", ", ", ".", "-", ""][random.usize(..8)];
             }
-            let offered = ["", "", "2028-02-29", "23:59"][random.usize(..4)];
+            let offered = ["", "12 Mill Road", "2028-02-29", "23:59"][random.usize(..4)];
             let today = [TODAY, TODAY, Date::MIN, Date::MAX][random.usize(..4)];
             let context = SlotContext { language, today, prefers_past: random.bool(), offered };
             for slot_type in TYPES {

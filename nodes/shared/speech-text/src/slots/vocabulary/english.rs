@@ -58,6 +58,10 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[NamedHour(12)], "noon, midday, mid day"),
         (&[OClock], "o clock, oclock"),
         (&[Minutes], "minute*, min*"),
+        (&[Later(1)], "minute* later"),
+        (&[Later(60)], "hour* later"),
+        (&[Later(-1)], "minute* earlier"),
+        (&[Later(-60)], "hour* earlier"),
         (&[Period(Morning)], "am, a m, morning*"),
         (&[Period(Pm)], "pm, p m"),
         (&[Period(Afternoon)], "afternoon*, after lunch, lunchtime"),
@@ -92,6 +96,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             "sorry, actually, i mean, i meant, rather, make it, make that, correction, better, \
              instead, on second thought*",
         ),
+        (&[Correction], "so, therefore"),
         (&[Or], "or, otherwise"),
         (
             &[Vague],
@@ -100,7 +105,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         ),
         (
             &[Pause],
-            "but, so, because, since, if, though, although, however, then, how about, what about",
+            "but, because, since, if, though, although, however, then, how about, what about",
         ),
         (&[Filler], "the, of, on, for, time, no later than, not until, not till, not before"),
         (
@@ -127,7 +132,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
     endings: ["s", ""],
     ordinal_suffixes: WordList("st nd rd th"),
     free_text: FreeTextWords {
-        interjections: "yes, yeah, yep, no, nope, sure, ok, okay, well, so, oh, right, alright, \
+        interjections: "hold on, wait a minute, wait a second, \
+            yes, yeah, yep, no, nope, sure, ok, okay, well, so, oh, right, alright, \
             all right, hi, hello, hey, good morning, good afternoon, good evening, of course, \
             certainly, sorry, actually, please, thanks, thank you, let me see, let me think, one \
             moment, hang on, and",
@@ -148,6 +154,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             is my name, that is my name, is the name, is my address, that is it, that is all",
         corrections: "no, no wait, wait, sorry, no sorry, i mean, sorry i mean, actually, no \
             actually, correction",
+        objections: "why do you, why would you, why should i, what do you need, what for, \
+            do you need, do you really, do i have to, is that necessary",
         refusals: "i do not know, do not know, dunno, i am not sure, not sure, no idea, i have no \
             idea, i do not remember, i can not remember, i would rather not say, i would rather \
             not, i prefer not to say, i do not want to say, never mind, what, why, pardon, excuse \

@@ -55,6 +55,10 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[NamedHour(12)], "midi"),
         (&[OClock], "heure*, h"),
         (&[Minutes], "minute*"),
+        (&[Later(1)], "minute* plus tard"),
+        (&[Later(60)], "heure* plus tard"),
+        (&[Later(-1)], "minute* plus tôt"),
+        (&[Later(-60)], "heure* plus tôt"),
         (&[Period(Morning)], "matin, matinée"),
         (&[Period(Afternoon)], "après midi, aprèm"),
         (&[Period(Evening)], "soir, soirée"),
@@ -74,9 +78,10 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             &[Correction],
             "pardon, plutôt, je veux dire, en fait, enfin, désolé*, excusez moi, finalement",
         ),
+        (&[Correction], "donc"),
         (&[Or], "ou, sinon"),
         (&[Vague], "entre, quelques, plusieurs, plus de, moins de, au moins, chaque"),
-        (&[Pause], "mais, donc, alors, parce que, si, disons"),
+        (&[Pause], "mais, alors, parce que, si, disons"),
         (&[Filler], "le, la, les, l, de, du, d, en, pour, pas avant"),
         (
             &[Neutral],
@@ -93,7 +98,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
     endings: ["e s es", ""],
     ordinal_suffixes: WordList("er re ère e ème"),
     free_text: FreeTextWords {
-        interjections: "oui, non, alors, bon, ben, bah, eh bien, voilà, d accord, ok, bien sûr, \
+        interjections: "un instant, un moment, attendez, \
+            oui, non, alors, bon, ben, bah, eh bien, voilà, d accord, ok, bien sûr, \
             bonjour, bonsoir, allô, merci, pardon, donc",
         introductions: "je m appelle, je me nomme, moi c est, j habite, j habite au, j habite à, \
             nous habitons au, nous habitons à, au nom de, c est au nom de, livrez au, livrez à, \
@@ -104,6 +110,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         verbs: "est, c est, est le, c est le",
         closings: "s il vous plaît, s il vous plait, merci, merci beaucoup, à l appareil",
         corrections: "non, pardon, non pardon, attendez, je veux dire, enfin",
+        objections: "pourquoi vous, pourquoi voulez, pourquoi avez, pour quoi faire",
         refusals: "je ne sais pas, je sais pas, aucune idée, je ne me souviens pas, je préfère ne \
             pas le dire, quoi, comment, pourquoi, non merci",
     },

@@ -13,6 +13,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
     phrases: &[
         // Numbers. The lexer splits compounds such as "zweitausenddreihundert".
         (&[Article], "ein, eine, einen, einem, einer, ne, nen"),
+        (&[number(15)], "fuffzehn"),
+        (&[number(50)], "fuffzig, fuffzich, fuffi"),
         (&[Hundred], "hundert"),
         (&[Scale(12)], "dutzend"),
         (&[Scale(1_000)], "tausend"),
@@ -64,6 +66,10 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[NamedHour(12)], "mittag"),
         (&[OClock], "uhr, h"),
         (&[Minutes], "minute*"),
+        (&[Later(1)], "minute* später"),
+        (&[Later(60)], "stunde* später"),
+        (&[Later(-1)], "minute* früher"),
+        (&[Later(-60)], "stunde* früher"),
         (&[Period(Morning)], "morgens, am morgen, früh*, vormittag*"),
         (&[Period(Afternoon)], "mittags, nachmittag*"),
         (&[Period(Evening)], "abend*"),
@@ -88,13 +94,14 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             "sondern, lieber, besser, doch, entschuldigung, sorry, pardon, ich meine, ich meinte, \
              beziehungsweise, eher",
         ),
+        (&[Correction], "also, deshalb"),
         (&[Or], "oder, sonst"),
         (
             &[Vague],
             "zwischen, paar, einig~, mehrer~, hunderte, tausende, mehr als, weniger als, über, \
              unter, mindestens, höchstens, jed~",
         ),
-        (&[Pause], "aber, also, dann, weil, wenn, falls, deshalb"),
+        (&[Pause], "aber, dann, weil, wenn, falls"),
         (&[Filler], "der, die, das, den, dem, des, am, an, im, vom, von, zum, für, so, nicht vor"),
         (
             &[Neutral],
@@ -111,7 +118,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
     endings: ["e en em er es n s", "e en em er es"],
     ordinal_suffixes: WordList("te ten ter tem ste sten ster"),
     free_text: FreeTextWords {
-        interjections: "ja, nein, nee, also, okay, ok, gut, genau, klar, gern, gerne, natürlich, \
+        interjections: "moment mal, augenblick, warten sie, warten sie mal, \
+            ja, nein, nee, also, okay, ok, gut, genau, klar, gern, gerne, natürlich, \
             hallo, guten tag, guten morgen, guten abend, grüss gott, moin, ach, ach so, na, na \
             ja, naja, moment, einen moment, bitte, danke, entschuldigung, und zwar",
         introductions: "ich heisse, wir heissen, ich wohne in der, ich wohne in, ich wohne im, \
@@ -129,6 +137,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             name, ist mein name, ist der name, heisse ich",
         corrections: "nein, nee, moment, nein moment, entschuldigung, ich meine, quatsch, ach \
             nein, sorry",
+        objections: "warum brauchen sie, warum wollen sie, wozu, wofür, wieso brauchen sie, \
+            muss ich das, muss das sein",
         refusals: "ich weiss nicht, ich weiss es nicht, weiss nicht, weiss ich nicht, das weiss \
             ich nicht, keine ahnung, das möchte ich nicht sagen, möchte ich nicht sagen, sage ich \
             nicht, wie bitte, was, warum, nein danke, egal",
