@@ -90,7 +90,8 @@ pub fn plan_early_end(
     }
 
     edit_agents(stored, tenant, &request.agents, |agent| {
-        let is_named = |it: &&TemporaryAssignment| named.is_empty() || named.contains(&subject(it));
+        let is_named =
+            |it: &&TemporaryAssignment| named.is_empty() || named.contains(&assignment_subject(it));
         let chosen = agent.temporary_assignments.iter().filter(is_named);
         let changes: BTreeSet<u64> = chosen.map(|it| it.since_ms).collect();
         agent.temporary_assignments.retain(|it| !changes.contains(&it.since_ms));
