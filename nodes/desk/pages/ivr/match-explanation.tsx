@@ -49,6 +49,7 @@ export function MatchExplanation({ event: { explanation, recognition }, later }:
         </ul>
       )}
       {explanation.meaning === 'MEANING_STATUS_NOT_CONFIGURED' && <p class="info-box">{t.meaningNotConfigured}</p>}
+      {explanation.meaning === 'MEANING_STATUS_LOADING' && <p class="warning-box">{t.meaningLoading}</p>}
       {explanation.meaning === 'MEANING_STATUS_FAILED' && <p class="warning-box">{t.meaningFailed} {explanation.meaning_error}</p>}
     </div>
   );

@@ -8,6 +8,9 @@ import { errorMessage } from '../ui/errors.tsx';
 import type { Documents } from './flow-documents.ts';
 import type { FlowEditor } from './flow-editor-state.ts';
 
+/** The server waits up to two seconds for the embeddings of a changed menu, so this many requests take half a minute. */
+const LOADING_REQUESTS_MAX = 15;
+
 export type TestInput = Request<FlowTestInput>;
 
 /** `at` is a date and time in the contact centre's time zone, or empty for now. */
@@ -31,6 +34,8 @@ export interface TestCall extends Omit<Result, 'tested'> {
   stop: () => void;
 }
 
+const isLoading = ({ events }: TestFlowReply): boolean => events.some(({ explanation }) => explanation?.meaning === 'MEANING_STATUS_LOADING');
+
 export function useTestCall({ draft, flow }: FlowEditor): TestCall {
   const tested = draft.edited;
   const [result, setResult] = useState<Result>();
@@ -46,7 +51,9 @@ export function useTestCall({ draft, flow }: FlowEditor): TestCall {
     if (errors.size) return setResult({ tested, errors });
     setPending((count) => count + 1);
     try {
-      const reply = await rpc('Flows/TestFlow', { ...sent, flow: flow.name, files: [{ name: 'text', text: JSON.stringify([...draft.changes.values()]) }] });
+      const body = { ...sent, flow: flow.name, files: [{ name: 'text', text: JSON.stringify([...draft.changes.values()]) }] };
+      let reply = await rpc('Flows/TestFlow', body);
+      for (let count = 1; count < LOADING_REQUESTS_MAX && isLoading(reply) && request.current === sent; count++) reply = await rpc('Flows/TestFlow', body);
       if (request.current !== sent) return;
       if (reply.errors.length) setResult({ tested, errors: fieldErrorsOf(reply.errors, flow) });
       else setResult((last) => ({ tested, reply, firstNewEvent: sent.inputs.length ? last?.reply?.events.length : 0 }));

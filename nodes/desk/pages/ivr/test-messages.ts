@@ -83,6 +83,11 @@ export const t = defineMessages({
     'Die Erkennung nach Bedeutung ist nicht verfügbar. Auch in echten Anrufen werden nur die Wörter verglichen. Ein Administrator kann sie einrichten.',
     'Сравнение по смыслу недоступно, поэтому сравниваются только слова, как и в настоящих вызовах. Его может настроить администратор.',
   ],
+  meaningLoading: [
+    'Matching by meaning is still learning this menu, so only the words were compared. Call again in a minute.',
+    'Die Erkennung nach Bedeutung lernt dieses Menü noch, daher wurden nur die Wörter verglichen. Rufen Sie in einer Minute erneut an.',
+    'Сравнение по смыслу ещё изучает это меню, поэтому сравнивались только слова. Повторите вызов через минуту.',
+  ],
   meaningFailed: [
     'Matching by meaning failed, so only the words were compared. Real calls may get another result.',
     'Die Erkennung nach Bedeutung ist fehlgeschlagen, daher wurden nur die Wörter verglichen. Echte Anrufe können anders ausgehen.',

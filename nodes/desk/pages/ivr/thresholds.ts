@@ -7,9 +7,9 @@ type ThresholdKey = typeof THRESHOLD_KEYS[number];
 
 /** The thresholds of each preset. A missing one has its default. */
 const PRESETS = {
-  cautious: { 'route-threshold': 65, 'route-margin': 12 },
+  cautious: { 'route-threshold': 60, 'route-margin': 20 },
   balanced: {},
-  bold: { 'route-threshold': 40, 'route-margin': 2, 'confirm-threshold': 35 },
+  bold: { 'route-threshold': 42, 'route-margin': 5, 'confirm-threshold': 35 },
 } satisfies Record<string, Partial<Record<ThresholdKey, number>>>;
 export type Preset = keyof typeof PRESETS;
 
