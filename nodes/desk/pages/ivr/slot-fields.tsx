@@ -66,7 +66,7 @@ function Choices({ index, onChange }: StepFieldsProps): VNode {
             </InputFrame>
             <ErrorText path={choicePath} />
             <LinesField label={t.synonyms} path={`${choicePath}.synonyms`} lines={asList(choice['synonyms']).map(asText)} onChange={(lines) => set('synonyms', lines)} />
-            <OptionalPrompt index={index} name={asText(choice[CONFIRM_PROMPT])} addLabel={flowTexts.addConfirmationPrompt} onChange={(name) => set(CONFIRM_PROMPT, name)} />
+            <OptionalPrompt index={index} name={asText(choice[CONFIRM_PROMPT])} addLabel={t.addChoicePrompt} onChange={(name) => set(CONFIRM_PROMPT, name)} />
             <Button class="ivr-remove" icon="trash" variant="plain" label={flowTexts.remove(title)} onClick={(event) => {
               focusLast(event.currentTarget, 'button');
               setChoices(choices.toSpliced(position, 1));

@@ -95,6 +95,7 @@ export const t = defineMessages({
   ],
   choiceNumbered: [(number: number) => `Choice ${number}`, (number: number) => `Option ${number}`, (number: number) => `Вариант ${number}`],
   addChoice: ['Add choice', 'Option hinzufügen', 'Добавить вариант'],
+  addChoicePrompt: ['Own confirmation question', 'Eigene Rückfrage', 'Свой вопрос для подтверждения'],
   synonyms: ['Other words for it', 'Andere Wörter dafür', 'Другие названия'],
   needsChoices: ['Add at least two choices.', 'Fügen Sie mindestens zwei Optionen hinzu.', 'Добавьте хотя бы два варианта.'],
   addKeypadPrompt: ['Add instructions for the keys', 'Hinweis zu den Tasten hinzufügen', 'Добавить подсказку о клавишах'],

@@ -25,14 +25,19 @@ const KEYPAD_DIALOGUE: [(&str, u32, &str); 6] = [
     ("say-yes-or-no", 1_100, "1"),
     ("book-appointment-booked", 1_500, ""),
 ];
+/// The other prompts that the caller hears, which short tones replace to save time.
+const SHORTENED_PROMPTS: [&str; 3] = ["book-appointment-welcome", "not-understood", "did-you-mean"];
 
 #[test]
 fn caller_books_with_keys_without_an_engine() -> anyhow::Result<()> {
     let options = DevClusterOptions { demo: true, ..DevClusterOptions::one_node("") };
     let mut cluster = DevCluster::start(options)?;
     let mut documents = BTreeSet::new();
-    for (name, hz, _) in KEYPAD_DIALOGUE {
-        test_tones::write_wav(&cluster.dir().join(format!("{name}.wav")), hz, 20_000)?;
+    let questions = KEYPAD_DIALOGUE.map(|(name, hz, _)| (name, hz, 20_000));
+    for (name, hz, ms) in
+        questions.into_iter().chain(SHORTENED_PROMPTS.map(|name| (name, 500, 200)))
+    {
+        test_tones::write_wav(&cluster.dir().join(format!("{name}.wav")), hz, ms)?;
         documents.insert(format!("--- {{ kind: Prompt, name: {name}, file: {name}.wav }}\n"));
     }
     cluster.apply(&documents.into_iter().collect::<String>())?;
