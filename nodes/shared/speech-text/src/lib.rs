@@ -11,6 +11,7 @@
 //! match only as they are written or with small errors. A language is an ISO 639-1 code with an
 //! optional region, and an empty code means English.
 
+mod choices;
 mod commands;
 mod digit_homophones;
 mod hallucinations;

@@ -8,6 +8,7 @@ use core_types::v1::{
 };
 
 use crate::{
+    choices::{choice_by_number, without_rejections},
     commands::{agent_intent, find_command},
     hallucinations::{has_subtitle_sentence, is_filler, is_hallucination, without_annotations},
     hint_list::Echo,
@@ -175,7 +176,10 @@ impl Utterance<'_> {
     fn match_answer(&self, words: &[Word]) -> Option<RecognitionResult> {
         let mut result = (self.match_slot(words))
             .or_else(|| self.match_digits(words))
-            .or_else(|| self.match_intent(words))?;
+            .or_else(|| match self.grammar.slot_type() {
+                SlotType::Choice => self.match_choice(words),
+                _ => self.match_intent(words),
+            })?;
         if self.is_doubtful || !self.is_complete {
             result.set_outcome(RecognitionOutcome::Uncertain);
         }
@@ -185,7 +189,8 @@ impl Utterance<'_> {
     /// Reads the reply to a confirmation: yes, no, or a correction such as "No, I need support".
     fn match_reply(&self, words: &[Word]) -> Option<RecognitionResult> {
         let answers = find_answers(words, self.language);
-        let said = answers.found.first().copied();
+        // Both a yes and a no make an unclear yes, after which the caller is asked again.
+        let said = if answers.found.len() > 1 { Some(Answer::Yes) } else { answers.found.first().copied() };
         let is_clear = answers.is_clear && self.is_complete;
         let rest = after_answer(words, self.language);
         let is_negated = rest.iter().any(|word| is_negation(&word.text, self.language));
@@ -268,6 +273,19 @@ impl Utterance<'_> {
         }
         let alternative = slot.alternative.unwrap_or_default();
         Some(RecognitionResult { value: slot.value, alternative, ..matched(true) })
+    }
+
+    /// Matches a choice by its words or by its number. A choice that is rejected is not offered.
+    fn match_choice(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let affirmed = without_rejections(words, self.language);
+        let has_rejection = affirmed.len() < words.len();
+        let is_wanted = |result: &RecognitionResult| {
+            is_certain(result) || !has_rejection || self.match_intent(&affirmed).is_some()
+        };
+        self.match_intent(words).filter(is_wanted).or_else(|| {
+            let choice = choice_by_number(&self.grammar.intents, self.speech, &affirmed, self.language)?;
+            Some(RecognitionResult { intent: choice.name.clone(), ..matched(true) })
+        })
     }
 
     fn match_digits(&self, words: &[Word]) -> Option<RecognitionResult> {

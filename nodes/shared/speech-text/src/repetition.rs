@@ -7,6 +7,7 @@ use crate::{
     hint_list::{Echo, detect_echo},
     language::Language,
     tokenizer::{Boundary, Word, words},
+    yes_no::{Answer, find_answers},
 };
 
 /// Returns the first occurrence of the words that `text` consists of, if it repeats them.
@@ -25,8 +26,11 @@ pub(crate) fn echo_or_insistence(
     language: Language,
 ) -> Echo {
     let echo = detect_echo(grammar, said);
-    if echo == Echo::Unlikely {
-        return echo;
+    // The hints have yes before no.
+    let is_change_of_mind =
+        said.len() == 2 && find_answers(said, language).found == [Answer::No, Answer::Yes];
+    if echo == Echo::Unlikely || is_change_of_mind {
+        return Echo::Unlikely;
     }
     let insisted = (grammar.intents.iter())
         .find_map(|intent| Some((intent, phrase_indexes(intent, said, language)?)));

@@ -17,6 +17,10 @@ const SCALES: &str = "out of ten|out of 10|out of five|out of 5|von zehn|von 10|
     из десяти|из 10|из пяти|из 5|sur dix|sur 10|sur cinq|sur 5";
 /// The most digits of a score or a quantity. Such a short number often occurs by accident.
 const SHORT_DIGITS_MAX: usize = 2;
+/// The words with which callers correct themselves.
+const CORRECTIONS: WordList = WordList(
+    "no sorry mean actually rather nein entschuldigung quatsch нет извините вернее точнее non pardon",
+);
 const UNIT_SIGNS: [char; 8] = ['$', '€', '£', '₽', '%', '½', '¼', '¾'];
 
 /// The digits of an answer.
@@ -40,7 +44,7 @@ pub(crate) fn parse(
         remove_scale(&mut words);
     }
     let reader = Reader { text, language, length, is_short };
-    let written = reader.only_number(&words);
+    let written = reader.only_number(&words).or_else(|| reader.corrected_number(&words));
     if is_short {
         return written.or_else(|| reader.misheard_digit(&words));
     }
@@ -75,6 +79,12 @@ impl Reader<'_> {
         };
         let is_only = fitting.all(|other| other.digits == first.digits);
         is_only.then_some(SpokenDigits { is_certain: first.is_certain && !all_fit, ..first })
+    }
+
+    /// Returns the number after the caller's last self-correction, as in "123, no, sorry, 124".
+    fn corrected_number(&self, words: &[Word]) -> Option<SpokenDigits> {
+        let at = words.iter().rposition(|word| CORRECTIONS.contains(&word.text))?;
+        Some(SpokenDigits { is_certain: false, ..self.only_number(&words[at + 1..])? })
     }
 
     /// Returns the numbers that are neither negated nor amounts, or `None` if one is ambiguous.

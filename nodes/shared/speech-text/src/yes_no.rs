@@ -6,6 +6,9 @@ use crate::{
     tokenizer::{Boundary, Word, starts_with},
 };
 
+/// The beginnings of a question in return, such as "Is that correct?".
+const QUESTIONS: &str = "is that|is this|is it|was that|are you|ist das|stimmt das|est ce|разве";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     Yes,
@@ -32,9 +35,11 @@ const ENGLISH: Vocabulary = Vocabulary {
     agreement: "correct|right|all right|alright|sure|ok|okay|exactly|absolutely|definitely|\
         certainly|of course|indeed|true|fine|go ahead|sounds good|i do|i did|i am|it is|please do|\
         uh huh|mm hmm|mm hm|mhm|mhmm|mmhmm|um hmm|no problem|why not|i think so|i believe so|\
-        i have|perfect|great|good|you got it|that is it|that is me|sure thing",
+        i have|perfect|great|good|you got it|that is it|that is me|sure thing|\
+        spot on|afraid so|bingo",
     disagreement: "wrong|incorrect|false|never|not|not at all|no way|rather not|not now|\
-        something else|not yet|not think so|not believe so|not quite|not anymore|uh uh|nuh uh",
+        something else|not yet|not think so|not believe so|not quite|not anymore|uh uh|nuh uh|\
+        afraid not|unfortunately not",
     guess: "probably|guess|suppose|think|kind of|sort of",
     doubt: "maybe|perhaps|not sure|not know|no idea|not understand|not hear|wait|hold on|pardon",
 };
@@ -46,7 +51,7 @@ const GERMAN: Vocabulary = Vocabulary {
         in ordnung|einverstanden|selbstverständlich|auf jeden fall|kein problem|warum nicht|\
         mhm|doch|passt|perfekt|denke schon|glaube schon",
     disagreement: "falsch|nicht|niemals|keinesfalls|auf keinen fall|lieber nicht|etwas anderes|\
-        noch nicht|glaube nicht|denke nicht|nicht ganz",
+        noch nicht|glaube nicht|denke nicht|nicht ganz|leider nicht",
     guess: "wahrscheinlich|vermutlich|eher|denke|glaube",
     doubt: "vielleicht|jein|na ja|naja|weiss nicht|weiss ich nicht|weiss es nicht|nicht sicher|\
         keine ahnung|nicht verstanden|moment|wie bitte",
@@ -113,6 +118,10 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
     let mut answers = Answers::default();
     let mut has_objection = false;
     for clause in words.chunk_by(|_, next| next.boundary == Boundary::Word) {
+        if QUESTIONS.split('|').any(|question| starts_with(clause, question)) {
+            answers.has_doubt = true;
+            continue;
+        }
         let kinds: Vec<Kind> =
             classify(clause, vocabulary, language).into_iter().map(|(kind, _)| kind).collect();
         let has = |kind| kinds.contains(&kind);

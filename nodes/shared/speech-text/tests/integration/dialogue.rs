@@ -61,7 +61,9 @@ fn confirmation_of_a_value_accepts_a_correction() {
          2027-03-03?: Yes, Wednesday | no Wednesday please
          yes: Yes | Yes, tomorrow | Tuesday
          no: No | No, not Tuesday
-         no?: Tuesday is wrong | Tuesday doesn't work for me",
+         no?: Tuesday is wrong | Tuesday doesn't work for me
+         yes?: No, yes
+         -: Is that correct?",
     );
     check(
         &offering("John Smith", slot(SlotType::Text)),
@@ -136,6 +138,36 @@ fn intent_of_the_menu_takes_precedence_over_a_command() {
          !repeat: Pardon?",
     );
     check(&offering("people", menu), "yes: Agent!\nreception: No, the operator");
+}
+
+#[test]
+fn remark_is_not_free_text() {
+    let text = |language: &str| SpeechGrammar { language: language.into(), ..slot(SlotType::Text) };
+    check(&text("en"), "-: Why do you need that? | Hold on a second");
+    check(&text("de"), "-: Moment mal");
+    check(
+        &offering("Ana", text("en")),
+        "yes: Spot on\nno: No, with two Ns | No, you misheard me\nAnna: No, Anna, thank you",
+    );
+    check(&offering("Beker", text("de")), "no: Nein, mit ck");
+    check(&offering("Анна", text("ru")), "no: Нет, вы ошиблись");
+}
+
+#[test]
+fn choice_is_named_by_its_words_or_its_position() {
+    let choices = |names: [&'static str; 3]| {
+        let phrases = names.map(|name| [name]);
+        let intents: Vec<_> = names.iter().zip(&phrases).map(|(name, it)| (*name, &it[..])).collect();
+        SpeechGrammar { intents: grammar("en", &intents).intents, ..slot(SlotType::Choice) }
+    };
+    check(
+        &choices(["water", "juice", "no ice"]),
+        "juice: Juice, please | the second one | two | number 2
+         juice?: not water, juice | not water but juice
+         no ice: No ice | three
+         -: not water | anything but water | four | just a second | not the second one",
+    );
+    check(&choices(["2", "6", "12"]), "2: two | the first\n12: twelve\n-: three");
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn digits_are_read_from_numerals_and_words() {
 fn doubtful_digits_are_confirmed_or_rejected() {
     check(
         &digits_grammar("en", 3, 6),
-        "-: 12 | 1234567 | 123 or 124 | 123, no, 124
+        "-: 12 | 1234567 | 123 or 124
          -: not 123 | 12.50 | $123 | -123 | 10:30 | 123rd | A123 | two thousand five | 123 double
          -: eight hundred five | double twenty one | ١٢٣
          1234?: one to three four | 12 and then 34
@@ -60,7 +60,7 @@ fn answer_with_one_number_of_the_right_length_is_that_number() {
          482193: One moment, 482193 | 482193, one second | I have 2 accounts, the first is 482 193
          482193: let me double check, it is four eight two one nine three I think | No, 482193
          482193: I paid $20 from 482193 | 482193, yes, 482193
-         482193?: for eight to one nine three | 482193 482193 | not 482194 but 482193
+         482193?: for eight to one nine three | 482193 482193 | 482194 no sorry 482193 | not 482194 but 482193
          -: 482193 or 482194 | It is not 482193 | Let me see, 48219 | 4821937 | I do not have it",
     );
     check(&digits_grammar("de", 6, 6), "482193: Moment, das müsste 48 21 93 sein");

@@ -121,9 +121,11 @@ fn yes_and_no_need_no_phrases() {
          no: No. | Nope | no thanks | That's not right | No, I don't want that | Absolutely not
          no: that's wrong | I don't | No, I said support
          yes: I think so | Mm-hmm | Mhm.
-         no: Not yet | I don't think so
+         no: Not yet | I'm afraid not | I don't think so
          yes?: Probably | I guess so
          no?: Probably not
+         no?yes: no, yes
+         -: Is that correct?
          yes?no: yes, I mean no | yes but not that
          yes?: Yes, maybe | Yes, but I need sales
          no?: I have no internet
