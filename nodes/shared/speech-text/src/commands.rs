@@ -18,6 +18,9 @@ const MAX_COMMAND_BYTES: usize = 80;
 struct Vocabulary {
     /// The words for the person whom the caller wants.
     agent: &'static str,
+    /// The words for a supervisor. They ask for an agent too, but a menu's intent for them does not
+    /// take other requests for an agent.
+    supervisor: &'static str,
     /// The verbs that ask for that person, even if a topic follows.
     agent_verbs: WordList,
     repeat: &'static str,
@@ -28,6 +31,7 @@ struct Vocabulary {
 const ENGLISH: Vocabulary = Vocabulary {
     agent: "agent|agents|representative|rep|operator|human|person|advisor|adviser|receptionist|\
         customer service|member of staff|to someone|to somebody|with someone|with somebody",
+    supervisor: "manager|supervisor",
     agent_verbs: WordList("speak talk connect connected transfer transferred"),
     repeat: "repeat|again|pardon|sorry|what|huh|excuse me|one more time|once more|options|\
         not understand|not hear|not catch|not get that",
@@ -41,6 +45,7 @@ const GERMAN: Vocabulary = Vocabulary {
     agent: "agent|agenten|mitarbeiter|mitarbeiterin|berater|beraterin|kundenberater|\
         kundenberaterin|sachbearbeiter|mensch|menschen|person|operator|kundendienst|kundenservice|\
         mit jemandem|mit jemand|jemanden sprechen",
+    supervisor: "vorgesetzten|vorgesetzter|chef|teamleiter",
     agent_verbs: WordList("sprechen reden verbinden"),
     repeat: "wiederholen|wiederhole|wiederholung|nochmal|nochmals|noch mal|noch einmal|wie bitte|\
         was|entschuldigung|nicht verstanden|verstehe nicht|nicht gehört",
@@ -54,6 +59,7 @@ const RUSSIAN: Vocabulary = Vocabulary {
     agent: "оператор|оператора|оператором|оператору|агент|агента|агентом|сотрудник|сотрудника|\
         сотрудником|специалист|специалиста|специалистом|консультант|консультанта|консультантом|\
         человек|человека|человеком",
+    supervisor: "менеджер|менеджера|менеджером|руководителя|руководителем|начальника|начальником",
     agent_verbs: WordList("соедините соедини соединить переключите переключи поговорить"),
     repeat: "повтори|повторите|повторить|повтор|еще раз|что|простите|извините|не понял|не поняла|\
         не расслышал|не расслышала",
@@ -66,6 +72,7 @@ const RUSSIAN: Vocabulary = Vocabulary {
 const FRENCH: Vocabulary = Vocabulary {
     agent: "agent|conseiller|conseillère|opérateur|opératrice|humain|une personne|vraie personne|\
         service client|quelqu un",
+    supervisor: "responsable",
     agent_verbs: WordList("parler joindre passez transférez"),
     repeat: "répéter|répétez|répète|encore une fois|pardon|comment|quoi|pas compris|pas entendu|\
         comprends pas",
@@ -75,8 +82,9 @@ const FRENCH: Vocabulary = Vocabulary {
 /// Returns the command in an utterance.
 pub(crate) fn find_command(said: &[Word], language: Language) -> Option<SpeechCommand> {
     let vocabulary = vocabulary(language)?;
+    let people = [vocabulary.agent, vocabulary.supervisor];
     let mut clauses = said.chunk_by(|_, next| next.boundary == Boundary::Word);
-    if clauses.any(|clause| vocabulary.asks_for_agent(clause, language)) {
+    if clauses.any(|clause| people.iter().any(|it| vocabulary.asks_for(it, clause, language))) {
         return Some(SpeechCommand::Agent);
     }
     let (length, is_found) = vocabulary.read(said, vocabulary.repeat, language);
@@ -102,13 +110,13 @@ pub(crate) fn agent_intent(intents: &[GrammarIntent], language: Language) -> Opt
 }
 
 impl Vocabulary {
-    fn asks_for_agent(&self, clause: &[Word], language: Language) -> bool {
+    fn asks_for(&self, people: &str, clause: &[Word], language: Language) -> bool {
         // "No I want an agent" asks for one, but "no agent" does not.
         let rest = after_answer(clause, language);
         if rest.len() == 1 && clause.len() > 1 {
-            return self.read(clause, self.agent, language) == (clause.len(), true);
+            return self.read(clause, people, language) == (clause.len(), true);
         }
-        let (length, is_found) = self.read(rest, self.agent, language);
+        let (length, is_found) = self.read(rest, people, language);
         let has_verb = rest[..length].iter().any(|word| self.agent_verbs.contains(&word.text));
         is_found && (length == rest.len() || has_verb)
     }

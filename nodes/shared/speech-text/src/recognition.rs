@@ -21,7 +21,7 @@ use crate::{
     slots::{self, SlotContext},
     spoken_digits,
     tokenizer::{Word, truncate, words},
-    yes_no::{Answer, after_answer, find_answers},
+    yes_no::{Answer, after_answer, find_answers, split_at_self_correction},
 };
 
 /// An utterance lasts at most 20 seconds. Text beyond these limits is ignored.
@@ -174,11 +174,13 @@ impl Utterance<'_> {
 
     /// Reads `words` as an answer to the question itself.
     fn match_answer(&self, words: &[Word]) -> Option<RecognitionResult> {
-        let mut result = (self.match_slot(words))
-            .or_else(|| self.match_digits(words))
-            .or_else(|| match self.grammar.slot_type() {
+        let mut result =
+            (self.match_slot(words)).or_else(|| self.match_digits(words)).or_else(|| match self
+                .grammar
+                .slot_type()
+            {
                 SlotType::Choice => self.match_choice(words),
-                _ => self.match_intent(words),
+                _ => self.match_self_correction(words).or_else(|| self.match_intent(words)),
             })?;
         if self.is_doubtful || !self.is_complete {
             result.set_outcome(RecognitionOutcome::Uncertain);
@@ -190,7 +192,11 @@ impl Utterance<'_> {
     fn match_reply(&self, words: &[Word]) -> Option<RecognitionResult> {
         let answers = find_answers(words, self.language);
         // Both a yes and a no make an unclear yes, after which the caller is asked again.
-        let said = if answers.found.len() > 1 { Some(Answer::Yes) } else { answers.found.first().copied() };
+        let said = if answers.found.len() > 1 {
+            Some(Answer::Yes)
+        } else {
+            answers.found.first().copied()
+        };
         let is_clear = answers.is_clear && self.is_complete;
         let rest = after_answer(words, self.language);
         let is_negated = rest.iter().any(|word| is_negation(&word.text, self.language));
@@ -275,6 +281,14 @@ impl Utterance<'_> {
         Some(RecognitionResult { value: slot.value, alternative, ..matched(true) })
     }
 
+    /// Offers the last request in an answer such as "billing, no wait, support".
+    fn match_self_correction(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let (before, after) = split_at_self_correction(words)?;
+        let (first, last) = (self.match_intent(before)?, self.match_intent(after)?);
+        (first.intent != last.intent)
+            .then(|| RecognitionResult { intent: last.intent, ..matched(false) })
+    }
+
     /// Matches a choice by its words or by its number. A choice that is rejected is not offered.
     fn match_choice(&self, words: &[Word]) -> Option<RecognitionResult> {
         let affirmed = without_rejections(words, self.language);
@@ -283,7 +297,8 @@ impl Utterance<'_> {
             is_certain(result) || !has_rejection || self.match_intent(&affirmed).is_some()
         };
         self.match_intent(words).filter(is_wanted).or_else(|| {
-            let choice = choice_by_number(&self.grammar.intents, self.speech, &affirmed, self.language)?;
+            let choice =
+                choice_by_number(&self.grammar.intents, self.speech, &affirmed, self.language)?;
             Some(RecognitionResult { intent: choice.name.clone(), ..matched(true) })
         })
     }

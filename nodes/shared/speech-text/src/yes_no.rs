@@ -6,6 +6,9 @@ use crate::{
     tokenizer::{Boundary, Word, starts_with},
 };
 
+/// The expressions with which callers take back what they have just said.
+const SELF_CORRECTIONS: &str = "no wait|no sorry|no actually|wait no|nein warten sie|nein doch|\
+    нет стоп|нет подождите|вернее|non pardon|non attendez";
 /// The beginnings of a question in return, such as "Is that correct?".
 const QUESTIONS: &str = "is that|is this|is it|was that|are you|ist das|stimmt das|est ce|разве";
 
@@ -170,6 +173,14 @@ pub(crate) fn after_answer(words: &[Word], language: Language) -> &[Word] {
         start += clause.len();
     }
     &[]
+}
+
+/// Returns the words before and after the caller's last self-correction.
+pub(crate) fn split_at_self_correction(words: &[Word]) -> Option<(&[Word], &[Word])> {
+    (1..words.len()).rev().find_map(|at| {
+        let phrase = SELF_CORRECTIONS.split('|').find(|it| starts_with(&words[at..], it))?;
+        Some((&words[..at], &words[at + phrase.split(' ').count()..]))
+    })
 }
 
 /// The role of a word or expression in an answer.

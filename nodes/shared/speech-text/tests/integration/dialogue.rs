@@ -47,6 +47,11 @@ fn confirmation_of_an_intent_accepts_a_correction() {
 }
 
 #[test]
+fn caller_who_corrects_their_request_is_offered_the_last_one() {
+    check(&english(), "support?: billing no wait support | Billing. No, sorry, it's broken.");
+}
+
+#[test]
 fn confirmation_of_a_value_accepts_a_correction() {
     check(
         &offering("5", digits_grammar("en", 1, 1)),
@@ -83,7 +88,7 @@ fn agent_and_repeat_work_at_every_kind_of_question() {
             &with_commands(grammar),
             "!agent: Agent | Agent! Representative! Human! | I want to speak to a real person
              !agent: agent agent agent agent agent agent agent agent | Can I talk to someone?
-             !agent: This is useless, get me an operator | No, I want an agent
+             !agent: This is useless, get me an operator | Can I speak to a manager? | No, I want an agent
              !agent: Let me talk to a human about this mess | I'd like to be transferred to an agent
              !repeat: Repeat | Could you say that again, please? | Pardon? | One more time
              !repeat: Sorry, I didn't catch that | What?",
@@ -157,7 +162,8 @@ fn remark_is_not_free_text() {
 fn choice_is_named_by_its_words_or_its_position() {
     let choices = |names: [&'static str; 3]| {
         let phrases = names.map(|name| [name]);
-        let intents: Vec<_> = names.iter().zip(&phrases).map(|(name, it)| (*name, &it[..])).collect();
+        let intents: Vec<_> =
+            names.iter().zip(&phrases).map(|(name, it)| (*name, &it[..])).collect();
         SpeechGrammar { intents: grammar("en", &intents).intents, ..slot(SlotType::Choice) }
     };
     check(

@@ -132,7 +132,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
     endings: ["s", ""],
     ordinal_suffixes: WordList("st nd rd th"),
     free_text: FreeTextWords {
-        interjections: "hold on, wait a minute, wait a second, \
+        interjections: "hold on, hold on a second, hold on a minute, wait a minute, wait a second, \
             yes, yeah, yep, no, nope, sure, ok, okay, well, so, oh, right, alright, \
             all right, hi, hello, hey, good morning, good afternoon, good evening, of course, \
             certainly, sorry, actually, please, thanks, thank you, let me see, let me think, one \
