@@ -11,7 +11,7 @@ use crate::{
     intent_matching::{Ranking, rank},
     language::Language,
     meaning::{CONFIRM_SCORE, Meaning, ROUTE_SCORE, is_keyword},
-    negation::Negations,
+    negation::{Negations, has_reversal},
     tokenizer::{Word, words},
     yes_no::Answer,
 };
@@ -61,7 +61,21 @@ pub(crate) fn decide(
         };
         decide_by_meaning(meaning, ranking.as_ref(), &Thresholds::of(grammar), is_rejected)
     });
-    by_meaning.unwrap_or_else(|| decide_by_phrases(ranking.as_ref()))
+    let decision = by_meaning.unwrap_or_else(|| decide_by_phrases(ranking.as_ref()));
+
+    let doubt = meaning.filter(|_| decision.is_certain() && !is_yes_or_no).and_then(|meaning| {
+        let intent = grammar.intents.iter().find(|it| it.name == decision.intent)?;
+        let is_example = |it: &String| has_reversal(&words(it, language).collect::<Vec<_>>());
+        if has_reversal(said) && !intent.phrases.iter().any(is_example) {
+            return Some(MatchReason::Negated);
+        }
+        // Example sentences describe an intent better than a keyword that happens to occur.
+        let examples = intent.phrases.iter().filter(|it| !is_keyword(it)).count();
+        let score = meaning.intents.iter().find(|it| it.intent == intent.name)?.score;
+        let is_low = examples >= EXAMPLES_MIN && score < Thresholds::of(grammar).route;
+        is_low.then_some(MatchReason::LowScore)
+    });
+    Decision { reason: doubt.unwrap_or(decision.reason), ..decision }
 }
 
 /// Returns what a manager needs to understand a decision. The caller adds the meaning's status.

@@ -33,7 +33,11 @@ const UNCOVERED_WEIGHT: f32 = 0.9;
 const COVERED_WEIGHT: f32 = 0.13;
 const THRESHOLD_BASE: f32 = 0.065;
 const SENTENCE_THRESHOLD_MIN: f32 = 0.25;
-/// The threshold for keywords is this multiple of the background sentences' raw score.
+/// The raw scores of left-out phrases between which a menu's intents begin to count as too broad for
+/// their phrases.
+const NARROW_INTENTS_SCORE: f32 = 0.5;
+const BROAD_INTENTS_SCORE: f32 = 0.42;
+/// The threshold for keywords and for broad intents is this multiple of the background sentences' raw score.
 const BACKGROUND_FACTOR: f32 = 1.25;
 const CONFIRM_MIN: f32 = 0.1;
 /// A menu whose own phrases score low is wrong more often, so it routes only from a higher raw
@@ -244,21 +248,22 @@ fn derive_thresholds(classes: &[Class], kernels: &Matrix, inverse: &Matrix) -> O
     let for_sentences = THRESHOLD_BASE + UNCOVERED_WEIGHT * uncovered + COVERED_WEIGHT * covered;
     let for_sentences = for_sentences.max(SENTENCE_THRESHOLD_MIN);
 
-    // Keywords resemble each other more than they resemble any sentence, so a menu of mostly
-    // keywords offers whatever scores clearly above the background sentences.
+    // Keywords resemble each other more than they resemble any sentence, and a few phrases cannot
+    // cover a broad intent. Such a menu offers whatever scores clearly above the background sentences.
     let background = (classes.last()?.rows.end..inverse.size()).map(|row| {
         let score =
             |it: &Class| raw_score(-it.weights[row] / inverse.row(row)[row], closest(row, it));
         intents().map(score).fold(0.0, f32::max)
     });
-    let for_keywords =
+    let for_sparse_menu =
         median(background.collect()).map_or(for_sentences, |it| BACKGROUND_FACTOR * it);
     let phrases = || intents().flat_map(|intent| &intent.phrases);
     let keyword_share =
         phrases().filter(|it| is_keyword(it)).count() as f32 / phrases().count() as f32;
-    let keyword_weight = (2.0 * keyword_share - 1.0).max(0.0);
+    let breadth = (NARROW_INTENTS_SCORE - covered) / (NARROW_INTENTS_SCORE - BROAD_INTENTS_SCORE);
+    let sparseness = breadth.max(2.0 * keyword_share - 1.0).clamp(0.0, 1.0);
 
-    let confirm = keyword_weight * for_keywords + (1.0 - keyword_weight) * for_sentences;
+    let confirm = sparseness * for_sparse_menu + (1.0 - sparseness) * for_sentences;
     let confirm = confirm.clamp(CONFIRM_MIN, CONFIRM_MAX);
     let cautious = (ROUTE_BASE - ROUTE_WEIGHT * covered).min(ROUTE_CAUTION_MAX);
     confirm.is_finite().then_some((confirm, cautious.max(confirm + CONFIRM_BAND_MIN)))

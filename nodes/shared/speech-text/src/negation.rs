@@ -6,7 +6,7 @@
 use crate::{
     language::{Language, WordList},
     stemming::stem,
-    tokenizer::{Boundary, Word},
+    tokenizer::{Boundary, Word, starts_with},
 };
 
 /// How the negations of an utterance affect a phrase in it.
@@ -36,6 +36,24 @@ const REFUSAL_OPENINGS: WordList =
 
 /// The words after a negation that express doubt, and reject nothing.
 const DOUBTS: WordList = WordList("sure know sicher знаю уверен уверена");
+
+/// The words after which a negation denies an earlier request, as in "I never asked to leave".
+const REQUESTS: WordList =
+    WordList("ask asked said say meant mean requested wanted wollte gebeten просил просила");
+
+/// The words that take a request back without a negation.
+const REVERSALS: WordList = WordList(
+    "stop undo revoke retract stoppen rückgängig widerrufen zurücknehmen передумал передумала отозвать",
+);
+
+/// Returns true if the words may take a request back, as "stop the cancellation" does.
+pub(crate) fn has_reversal(words: &[Word]) -> bool {
+    let phrases = ["changed my mind", "changed our mind", "anders überlegt"];
+    (0..words.len()).any(|index| {
+        REVERSALS.contains(&words[index].text)
+            || phrases.iter().any(|phrase| starts_with(&words[index..], phrase))
+    })
+}
 
 pub(crate) fn is_negation(word: &str, language: Language) -> bool {
     WordList(match language {
@@ -170,7 +188,7 @@ impl<'a> Negations<'a> {
                 .all(|it| CONJUNCTIONS.contains(text(it)) || REFUSAL_OPENINGS.contains(text(it)));
             let is_about_wish = self.clause_words(negation).any(|index| {
                 let is_in_reach = has_free_word_order || (negation..=negation + 2).contains(&index);
-                is_in_reach && REJECTIONS.contains(text(index))
+                is_in_reach && (REJECTIONS.contains(text(index)) || REQUESTS.contains(text(index)))
             });
             is_opening || is_about_wish
         })

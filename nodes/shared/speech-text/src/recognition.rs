@@ -90,8 +90,8 @@ pub fn meaning_input(grammar: &SpeechGrammar, text: &str) -> Option<String> {
     let words: Vec<Word> = words(&speech, language).take(MAX_UTTERANCE_WORDS).collect();
     let request =
         if grammar.offered_answer.is_empty() { &words[..] } else { after_answer(&words, language) };
-    let has_request = !request.is_empty() && !is_filler(request);
-    has_request.then(|| redact_digits(&speech, &grammar.language).trim().to_owned())
+    let start = request.first().filter(|_| !is_filler(request))?.range.start;
+    Some(redact_digits(&speech[start..], &grammar.language).trim().to_owned())
 }
 
 /// Sets `reason` if the utterance is compared with intents.

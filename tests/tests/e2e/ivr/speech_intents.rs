@@ -64,6 +64,8 @@ fn calls_and_test_commands_share_the_matcher() -> anyhow::Result<()> {
     let report = cluster.query(&flow_test)?;
     ensure!(report["meaning"] == "used" && report["accuracy"] == 1.0, "{report:#}");
     ensure!(report["unknown_intents"] == json!(["sales"]), "{report:#}");
+    let strict = cluster.cordctl(&[&flow_test[..], &["--min-accuracy", "50"]].concat())?;
+    ensure!(strict.status.code() == Some(1), "an unknown intent must fail a CI job");
     let explanation = &report["results"][0]["explanation"];
     ensure!(report["results"][0]["text"] == REQUEST && explanation["reason"] == "high-score");
 

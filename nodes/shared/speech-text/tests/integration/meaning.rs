@@ -132,11 +132,12 @@ fn negation_is_never_routed_at_once() {
     PLAIN.check(
         &sentences(),
         "cancel? Negated: I don't want to quit | do not quit | please don't terminate my contract
+         cancel? Negated: I never asked to close my account | stop, terminate my contract
          billing? Negated: not billing | I was not charged twice",
     );
     PLAIN.check(
         &keywords(),
-        "billing? Negated: not billing | not money
+        "billing? Negated: not billing | not money | I changed my mind about the invoice
          support?billing Negated: not billing or invoice, support",
     );
 
@@ -153,6 +154,17 @@ fn keywords_route_unless_the_meaning_contradicts_them() {
          billing HighScore: money
          billing?support Ambiguous: broken payment, money, fee
          billing? LowScore: bolling",
+    );
+}
+
+#[test]
+fn keyword_beside_example_sentences_needs_a_high_score() {
+    let mut menu = sentences();
+    menu.intents[1].phrases.push("cancel".to_owned());
+    PLAIN.check(
+        &menu,
+        "cancel Phrase: cancel
+         cancel? LowScore: cancel tomorrow's early visit from your northern office",
     );
 }
 
@@ -233,7 +245,7 @@ fn service_gets_only_redacted_requests() {
 
     let confirmation = SpeechGrammar { offered_answer: "billing".to_owned(), ..menu };
     assert_eq!(meaning_input(&confirmation, "Yes."), None);
-    assert!(meaning_input(&confirmation, "No, I see smoke").is_some());
+    assert_eq!(meaning_input(&confirmation, "No, I see smoke").as_deref(), Some("I see smoke"));
 }
 
 #[test]

@@ -42,7 +42,8 @@ pub(crate) struct MenuTestArgs {
     #[arg(long, value_name = "CODE")]
     language: Option<String>,
     /// Exit with status 1 unless at least this percentage of all sentences is handled correctly:
-    /// routed to its intent without a confirmation, or rejected if it is out of scope.
+    /// routed to its intent without a confirmation, or rejected if it is out of scope. An intent that
+    /// the menu lacks then fails the test too.
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u64).range(0..=100))]
     min_accuracy: Option<u64>,
     #[command(flatten)]
@@ -78,12 +79,8 @@ pub(super) async fn run(
 
     let report = MenuTestReport::new(&flow.name, index + 1, menu, sentences, matches);
     let text = report.render(output)?;
-    match args.min_accuracy.filter(|percent| !report.reaches(*percent)) {
-        Some(percent) => Err(CliError::BelowTarget {
-            what: COMMAND,
-            why: format!("the accuracy is below --min-accuracy {percent}"),
-            data: text,
-        }),
+    match args.min_accuracy.and_then(|percent| report.shortfall(percent)) {
+        Some(why) => Err(CliError::BelowTarget { what: COMMAND, why, data: text }),
         None => Ok(text),
     }
 }

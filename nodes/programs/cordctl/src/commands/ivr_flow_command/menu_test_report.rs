@@ -143,9 +143,15 @@ impl MenuTestReport {
         }
     }
 
-    /// Returns true if at least `percent` of the sentences were handled correctly.
-    pub(super) fn reaches(&self, percent: u64) -> bool {
-        self.correct() * 100 >= percent * self.results.len() as u64
+    /// Returns why the menu fails a test that requires an accuracy of `percent`, if it does.
+    pub(super) fn shortfall(&self, percent: u64) -> Option<String> {
+        if !self.unknown_intents.is_empty() {
+            // Otherwise a menu whose intents were renamed would pass by understanding nothing.
+            let why = "the file has intents that the menu lacks; correct them, or leave them empty";
+            return Some(why.to_owned());
+        }
+        (self.correct() * 100 < percent * self.results.len() as u64)
+            .then(|| format!("the accuracy is below --min-accuracy {percent}"))
     }
 
     /// Returns the report, and prints its warnings.
