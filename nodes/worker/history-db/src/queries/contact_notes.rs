@@ -1,49 +1,72 @@
-//! Adds the agents' notes to a page of contacts, for exports.
+//! Adds the agents' notes to a page of contacts, for exports and the change feed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::v1::ContactRecord;
 
-use crate::{Database, Error, columns::signed, statement::id_list};
+use crate::{Database, Error, Value, statement::key_equals};
 
 sql_row! {
     struct NoteRow {
-        contact_id: i64 = "c.contact_id",
-        note: String = "d.note",
+        tenant: String,
+        call_id: String,
+        set_ms: u64 as Time = "set_at",
+        agent: String,
+        note: Option<String>,
+    }
+
+    struct StartRow {
+        tenant: String,
+        call_id: String,
+        started_ms: u64 as Time = "started_at",
     }
 }
 
+/// A tenant and a call ID.
+type CallKey = (String, String);
+
 /// Fills in the `notes` of contacts.
 pub(super) async fn add_notes(db: &Database, contacts: &mut [ContactRecord]) -> Result<(), Error> {
-    let ids: Vec<i64> = contacts.iter().map(|contact| signed(contact.contact_id)).collect();
-    // The desk saves a note while it is typed, so only each agent's last entry counts. The entries of
-    // a later contact with the same call ID are left out.
-    let belongs_to_contact = |entry: &str| {
-        format!(
-            "{entry}.tenant = c.tenant AND {entry}.call_id = c.call_id AND {entry}.set_at >= c.started_at
-            AND NOT EXISTS (SELECT 1 FROM stored_contacts later
-                WHERE later.tenant = c.tenant AND later.call_id = c.call_id
-                    AND later.started_at > c.started_at AND later.started_at <= {entry}.set_at)"
-        )
+    let call_of = |contact: &ContactRecord| (contact.tenant.clone(), contact.call_id.clone());
+    let select_from = |table: &str| {
+        let is_call = key_equals(db.dialect(), "call_id", "$2");
+        format!("SELECT @columns FROM {table} WHERE tenant = $1 AND {is_call} ORDER BY call_id")
     };
-    let sql = format!(
-        "SELECT @columns FROM stored_contacts c CROSS JOIN stored_dispositions d
-        WHERE c.contact_id IN {} AND {} AND d.note <> '' AND NOT EXISTS (
-            SELECT 1 FROM stored_dispositions newer
-            WHERE {} AND newer.agent = d.agent AND newer.set_at > d.set_at)
-        ORDER BY d.set_at, d.agent",
-        id_list(&ids),
-        belongs_to_contact("d"),
-        belongs_to_contact("newer"),
-    );
 
-    let mut notes = BTreeMap::<i64, Vec<String>>::new();
-    let rows: Vec<NoteRow> = db.fetch_all(&sql, &[]).await?;
-    for NoteRow { contact_id, note } in rows {
-        notes.entry(contact_id).or_default().push(note);
+    let calls: BTreeSet<CallKey> = contacts.iter().map(call_of).collect();
+    let mut rows: Vec<NoteRow> =
+        db.fetch_each(&select_from("stored_dispositions"), parameters(calls.iter())).await?;
+    rows.sort_by(|a, b| (a.set_ms, &a.agent).cmp(&(b.set_ms, &b.agent)));
+    let mut entries = BTreeMap::<CallKey, Vec<NoteRow>>::new();
+    for row in rows {
+        entries.entry((row.tenant.clone(), row.call_id.clone())).or_default().push(row);
     }
-    for (contact, id) in contacts.iter_mut().zip(&ids) {
-        contact.notes = notes.remove(id).unwrap_or_default().join("\n");
+
+    let rows: Vec<StartRow> =
+        db.fetch_each(&select_from("stored_contacts"), parameters(entries.keys())).await?;
+    let mut starts = BTreeMap::<CallKey, Vec<u64>>::new();
+    for StartRow { tenant, call_id, started_ms } in rows {
+        starts.entry((tenant, call_id)).or_default().push(started_ms);
+    }
+
+    for contact in contacts {
+        // The entries of a later contact with the same call ID are left out.
+        let (call, from_ms) = (call_of(contact), contact.started_at_ms);
+        let later = starts.get(&call).into_iter().flatten().copied().filter(|ms| *ms > from_ms);
+        let period = from_ms..later.min().unwrap_or(u64::MAX);
+        let own = entries.get(&call).into_iter().flatten().filter(|it| period.contains(&it.set_ms));
+
+        // The desk saves a note while it is typed, so only each agent's last entry counts.
+        let mut agents = BTreeSet::new();
+        let last = own.rev().filter(|it| agents.insert(it.agent.as_str()));
+        let mut notes: Vec<&str> =
+            last.filter_map(|it| it.note.as_deref()).filter(|note| !note.is_empty()).collect();
+        notes.reverse();
+        contact.notes = notes.join("\n");
     }
     Ok(())
+}
+
+fn parameters<'a>(calls: impl Iterator<Item = &'a CallKey>) -> Vec<Vec<Value>> {
+    calls.map(|(tenant, call_id)| vec![tenant.as_str().into(), call_id.as_str().into()]).collect()
 }
