@@ -87,7 +87,7 @@ fn every_field_whose_comment_lists_values_has_an_enum() {
     }
 
     // These name other fields, or hold free text besides their listed values.
-    let open_sets = ["ended_by", "queue", "supervisor", "base_note"];
+    let open_sets = ["ended_by", "intent", "queue", "supervisor", "base_note"];
     let mut fields: Vec<(&str, &Value, &Value)> = Vec::new();
     let mut objects: Vec<&Value> =
         entries(&DOCUMENT["components"]["schemas"]).map(|(_, schema)| schema).collect();

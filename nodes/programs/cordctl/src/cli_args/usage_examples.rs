@@ -78,11 +78,20 @@ mod tests {
 
     use super::{super::Args, *};
 
+    /// Splits a command line at the spaces outside single quotes.
+    fn arguments(line: &str) -> impl Iterator<Item = &str> {
+        let mut is_quoted = false;
+        line.split(move |character: char| {
+            is_quoted ^= character == '\'';
+            character == ' ' && !is_quoted
+        })
+    }
+
     #[test]
     fn every_example_parses() {
         for line in EXAMPLES.iter().flat_map(|text| text.lines()) {
             let typed = Args::command()
-                .try_get_matches_from(strip_shell_syntax(line).split(' '))
+                .try_get_matches_from(arguments(strip_shell_syntax(line)))
                 .and_then(|matches| Args::from_matches(&matches))
                 .map_err(|error| format!("{line}: {error}"));
             typed
