@@ -190,7 +190,8 @@ impl<'a> Negations<'a> {
                 let is_in_reach = has_free_word_order || (negation..=negation + 2).contains(&index);
                 is_in_reach && (REJECTIONS.contains(text(index)) || REQUESTS.contains(text(index)))
             });
-            is_opening || is_about_wish
+            // "Nothing works" begins with a negation too, but is a complaint.
+            (is_opening && !["nothing", "nichts"].contains(&text(negation))) || is_about_wish
         })
     }
 

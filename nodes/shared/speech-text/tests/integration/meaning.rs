@@ -119,7 +119,7 @@ fn meaning_routes_confirms_and_rejects_alike_with_any_scale_of_similarity() {
         model.check(
             &sentences(),
             "billing HighScore: it is my money | money | my invoice is not right
-             support HighScore: there is smoke | No, I see smoke
+             support HighScore: there is smoke | nothing but a faulty, broken router | No, I see smoke
              cancel HighScore: I quit
              billing?support Ambiguous: smoke money
              - NoIntent: how is the weather | I have a question",
