@@ -234,7 +234,8 @@ async function publishWithoutDrafts(browser) {
   await page.getByRole('dialog').getByLabel('Intent').fill('billing');
   await button(page.getByRole('dialog'), 'Add').click();
   await menu.getByText('Out-of-scope examples and thresholds').click();
-  await waitVisible(menu.getByText(needsUpgrade));
+  await waitVisible(menu.locator('details').getByText(needsUpgrade));
+  await waitVisible(menu.getByText(/^Instructions for the keys: This becomes available/));
   await page.getByText('If a caller says “agent”').click();
   await waitVisible(group(page, 'Incoming call').getByText(needsUpgrade));
   await addStep(page, 'at the start', 'Ask for a value');

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useContext } from 'preact/hooks';
 import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
+import { fieldLabel } from '../config/labels.ts';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { asMapping } from '../config/values.ts';
 import { Button } from '../ui/button.tsx';
@@ -11,13 +12,15 @@ import { ConditionEditor } from './condition-editor.tsx';
 import { replaceStep, setLabel, withField, withoutIdleSpeechSettings } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import {
-  ALWAYS_CONFIRM, acceptsSpeech, actionKind, fieldsOf, isConditional, smsSettings, speechKey, spokenIntents, stepKind, textOf, valueOf, type Action, type Step, type StepKind,
+  ALWAYS_CONFIRM, KEYPAD_PROMPT, acceptsSpeech, actionKind, fieldsOf, isConditional, smsSettings, speechKey, spokenIntents, stepKind, textOf, valueOf,
+  type Action, type Step, type StepKind,
 } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
 import { MatchingFields } from './matching-fields.tsx';
 import { t } from './messages.ts';
 import { KeypadPrompt, SlotFields } from './slot-fields.tsx';
 import { SpeechEditor } from './speech-editor.tsx';
+import { t as speechTexts } from './speech-messages.ts';
 
 /** The schema's section for each kind of step, with the keys that are always shown and those under "More settings". */
 const SCHEMA_FIELDS: Partial<Record<StepKind, { section: string, main?: string[], more?: string[] }>> = {
@@ -56,6 +59,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
     <SchemaFields section={section} only={keys} path={path} errors={errors} value={fieldsOf(step)}
       onChange={(changed) => setStep(definingKey && valueOf(changed, definingKey) === undefined ? withField(step, definingKey, '') : withoutIdleSpeechSettings(changed))} />
   );
+  const laterSettings = kind === 'menu' ? [KEYPAD_PROMPT] : [ALWAYS_CONFIRM, KEYPAD_PROMPT];
   const isDecision = kind === 'jump' && isConditional(step);
   const condition = <ConditionEditor index={index} onChange={(when) => setStep(withField(step, 'when', when))} />;
   const otherwise = <BranchEditor index={index} branch={{ group: 'otherwise', name: '', action: valueOf(step, 'otherwise') }} />;
@@ -79,6 +83,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
       {kind === 'menu' && <NamedBranches index={index} group="intents" />}
       {spokenIntents(step).length > 0 && <MatchingFields index={index} onChange={setStep} />}
       {editor.isUpgraded && acceptsSpeech(step) && textOf(step, 'type') !== 'text' && <KeypadPrompt index={index} onChange={setStep} />}
+      {!editor.isUpgraded && acceptsSpeech(step) && <p class="muted">{laterSettings.map((key) => fieldLabel({ section: 'ask-step', key })).join(', ')}: {speechTexts.needsUpgrade}</p>}
       {(speech === 'ask' || kind === 'http-lookup' || kind === 'bot') && otherwise}
       <details open={[...errors.keys()].some((errorPath) => ['when', 'label', ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
         <summary>{t.moreSettings}</summary>
