@@ -89,6 +89,7 @@ export interface Methods {
   'FlowDrafts/PublishFlowDraft': [PublishFlowDraftRequest, ApplyReply];
   'FlowDrafts/DiscardFlowDraft': [DiscardFlowDraftRequest, DiscardFlowDraftReply];
   'Flows/TestFlow': [TestFlowRequest, TestFlowReply];
+  'Flows/MatchSentences': [MatchSentencesRequest, MatchSentencesResponse];
   'History/SearchContacts': [SearchContactsRequest, SearchContactsResponse];
   'History/GetContact': [GetContactRequest, ContactRecord];
   'History/ListContactChanges': [ListContactChangesRequest, ListContactChangesResponse];
@@ -1536,6 +1537,8 @@ export interface DateHours {
   feast_days: number;
 }
 
+export type DateRange = 'DATE_RANGE_UNSPECIFIED' | 'DATE_RANGE_FUTURE' | 'DATE_RANGE_PAST';
+
 export type DecideCampaignPreviewReply = { [key: string]: never };
 
 export interface DecideCampaignPreviewRequest {
@@ -2138,6 +2141,7 @@ export interface FieldChange {
 export interface Flow {
   name: string;
   steps: FlowStep[];
+  agent_request?: Action;
 }
 
 export interface FlowDraftDetail {
@@ -2197,6 +2201,7 @@ export interface FlowTestEvent {
   prompts: string[];
   language: string;
   recognition?: RecognitionResult;
+  explanation?: IntentExplanation;
 }
 
 export interface FlowTestInput {
@@ -2460,6 +2465,11 @@ export interface GetVoicemailTranscriptRequest {
 
 export type GetWallboardSettingsRequest = { [key: string]: never };
 
+export interface GrammarIntent {
+  name: string;
+  phrases: string[];
+}
+
 export interface Group {
   name: string;
   team: string;
@@ -2548,6 +2558,23 @@ export interface ImportStatistics {
 export interface Intent {
   name: string;
   action?: Action;
+}
+
+export interface IntentExplanation {
+  meaning: MeaningStatus;
+  meaning_error: string;
+  reason: MatchReason;
+  scores: IntentScore[];
+  out_of_scope?: IntentScore;
+  confirm_threshold: number;
+  route_threshold: number;
+  route_margin: number;
+}
+
+export interface IntentScore {
+  intent: string;
+  score: number;
+  closest_phrase: string;
 }
 
 export interface IntervalRecord {
@@ -2918,6 +2945,19 @@ export interface MakeAgentReady {
   agent: string;
 }
 
+export type MatchReason = 'MATCH_REASON_UNSPECIFIED' | 'MATCH_REASON_HIGH_SCORE' | 'MATCH_REASON_PHRASE' | 'MATCH_REASON_LOW_SCORE' | 'MATCH_REASON_AMBIGUOUS' | 'MATCH_REASON_NEGATED' | 'MATCH_REASON_OUT_OF_SCOPE' | 'MATCH_REASON_NO_INTENT';
+
+export interface MatchSentencesRequest {
+  grammar?: SpeechGrammar;
+  sentences: string[];
+}
+
+export interface MatchSentencesResponse {
+  matches: SentenceMatch[];
+}
+
+export type MeaningStatus = 'MEANING_STATUS_UNSPECIFIED' | 'MEANING_STATUS_USED' | 'MEANING_STATUS_NOT_CONFIGURED' | 'MEANING_STATUS_FAILED' | 'MEANING_STATUS_LOADING';
+
 export interface MediaQualityRecord {
   call: number | string;
   party: string;
@@ -3266,7 +3306,16 @@ export interface Question {
   marks: number;
   csat_from_zero: boolean;
   intents: SpeechIntent[];
+  out_of_scope: string[];
+  confirm_threshold: number;
+  route_threshold: number;
+  route_margin: number;
   speech: boolean;
+  slot_type: SlotType;
+  dates: DateRange;
+  choices: SlotChoice[];
+  keypad_prompt: string;
+  always_confirm: boolean;
 }
 
 export interface Queue {
@@ -3386,6 +3435,8 @@ export interface RecognitionResult {
   intent: string;
   alternative: string;
   digits: string;
+  value: string;
+  command: SpeechCommand;
 }
 
 export interface Record {
@@ -4064,6 +4115,11 @@ export interface SendSmsRequest {
   dry_run: boolean;
 }
 
+export interface SentenceMatch {
+  recognition?: RecognitionResult;
+  explanation?: IntentExplanation;
+}
+
 export interface Session {
   token: string;
   name: string;
@@ -4202,6 +4258,14 @@ export interface SkillLevel {
   skill: string;
   level: number;
 }
+
+export interface SlotChoice {
+  value: string;
+  synonyms: string[];
+  confirm_prompt: string;
+}
+
+export type SlotType = 'SLOT_TYPE_UNSPECIFIED' | 'SLOT_TYPE_DATE' | 'SLOT_TYPE_TIME' | 'SLOT_TYPE_AMOUNT' | 'SLOT_TYPE_CHOICE' | 'SLOT_TYPE_TEXT';
 
 export interface SmppSettings {
   host: string;
@@ -4361,6 +4425,25 @@ export type Speaker = 'SPEAKER_UNSPECIFIED' | 'SPEAKER_CUSTOMER' | 'SPEAKER_AGEN
 
 export interface Speech {
   parts: SpeechPart[];
+}
+
+export type SpeechCommand = 'SPEECH_COMMAND_UNSPECIFIED' | 'SPEECH_COMMAND_AGENT' | 'SPEECH_COMMAND_REPEAT';
+
+export interface SpeechGrammar {
+  language: string;
+  intents: GrammarIntent[];
+  out_of_scope: string[];
+  confirm_threshold: number;
+  route_threshold: number;
+  route_margin: number;
+  digits_min: number;
+  digits_max: number;
+  slot_type: SlotType;
+  today: string;
+  prefers_past: boolean;
+  country: string;
+  accepts_commands: boolean;
+  offered_answer: string;
 }
 
 export interface SpeechIntent {
@@ -4740,6 +4823,7 @@ export interface UnmatchedSpeechRow {
   text: string;
   count: number;
   last_at_ms: number;
+  declined_intent: string;
 }
 
 export interface UpdateAlerts {

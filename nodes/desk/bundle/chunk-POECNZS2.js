@@ -1,1 +1,0 @@
-import{r as o}from"./chunk-O3SIS4X7.js";import{g as m}from"./chunk-3LUIJLET.js";import{F as e}from"./chunk-N273C6NB.js";function r(){return e("span",{class:"zone-name",title:m.timeZoneNote(o()),children:o().replaceAll("_"," ")})}export{r as a};
