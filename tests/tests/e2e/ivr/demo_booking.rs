@@ -20,12 +20,13 @@ const NUMBER: &str = "5005";
 const KEYPAD_DIALOGUE: [(&str, u32, &str); 6] = [
     ("book-appointment-ask-name", 700, "##"),
     ("book-appointment-ask-day", 900, "20990302#"),
-    ("say-yes-or-no", 1_100, "1"),
+    ("say-yes-or-no", 3_100, "1"),
     ("book-appointment-ask-time", 1_300, "1430#"),
-    ("say-yes-or-no", 1_100, "1"),
+    ("say-yes-or-no", 3_100, "1"),
     ("book-appointment-booked", 1_500, ""),
 ];
-/// The other prompts that the caller hears, which short tones replace to save time.
+/// The other prompts that the caller hears, which short tones replace to save time. They last
+/// longer than the half second in which a key does not yet count as a confirmation.
 const SHORTENED_PROMPTS: [&str; 3] = ["book-appointment-welcome", "not-understood", "did-you-mean"];
 
 #[test]
@@ -35,7 +36,7 @@ fn caller_books_with_keys_without_an_engine() -> anyhow::Result<()> {
     let mut documents = BTreeSet::new();
     let questions = KEYPAD_DIALOGUE.map(|(name, hz, _)| (name, hz, 20_000));
     for (name, hz, ms) in
-        questions.into_iter().chain(SHORTENED_PROMPTS.map(|name| (name, 500, 200)))
+        questions.into_iter().chain(SHORTENED_PROMPTS.map(|name| (name, 500, 800)))
     {
         test_tones::write_wav(&cluster.dir().join(format!("{name}.wav")), hz, ms)?;
         documents.insert(format!("--- {{ kind: Prompt, name: {name}, file: {name}.wav }}\n"));
