@@ -29,9 +29,9 @@ const RIDGE: f32 = 0.1;
 const CLOSEST_SHARE: f32 = 0.4;
 /// The threshold for example sentences is a weighted sum of the raw scores that the menu gives to
 /// phrases of an intent that it lacks, and to new phrases of its own intents.
-const UNCOVERED_WEIGHT: f32 = 0.9;
+const UNCOVERED_WEIGHT: f32 = 0.5;
 const COVERED_WEIGHT: f32 = 0.13;
-const THRESHOLD_BASE: f32 = 0.065;
+const THRESHOLD_BASE: f32 = 0.175;
 const SENTENCE_THRESHOLD_MIN: f32 = 0.25;
 /// The raw scores of left-out phrases between which a menu's intents begin to count as too broad for
 /// their phrases.
@@ -42,8 +42,8 @@ const BACKGROUND_FACTOR: f32 = 1.25;
 const CONFIRM_MIN: f32 = 0.1;
 /// A menu whose own phrases score low is wrong more often, so it routes only from a higher raw
 /// score: `ROUTE_BASE - ROUTE_WEIGHT * covered`, up to `ROUTE_CAUTION_MAX`.
-const ROUTE_BASE: f32 = 0.8;
-const ROUTE_WEIGHT: f32 = 0.45;
+const ROUTE_BASE: f32 = 0.85;
+const ROUTE_WEIGHT: f32 = 0.55;
 const ROUTE_CAUTION_MAX: f32 = 0.49;
 /// A class whose raw score trails the best by more than this clearly fits less well.
 const CONTENDER_GAP_MAX: f32 = 0.06;
@@ -51,7 +51,7 @@ const CONTENDER_GAP_MAX: f32 = 0.06;
 const KEYWORD_WORDS_MAX: usize = 4;
 /// Keeps the phrases themselves above the thresholds, even if two intents mean the same.
 const CONFIRM_MAX: f32 = 0.7;
-const CONFIRM_BAND_MIN: f32 = 0.01;
+const CONFIRM_BAND_MIN: f32 = 0.005;
 /// A background sentence that is this similar to a phrase belongs to the menu, and is left out.
 const BACKGROUND_SIMILARITY_MAX: f32 = 0.7;
 
