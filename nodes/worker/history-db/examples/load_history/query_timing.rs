@@ -47,6 +47,7 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
                 Some(Reply::Report(page)) => page.rows.len(),
                 Some(Reply::Performance(page)) => page.rows.len(),
                 Some(Reply::AgentReport(page)) => page.rows.len(),
+                Some(Reply::Changes(page)) => page.changes.len(),
                 Some(Reply::Contact(_) | Reply::MissedRecordings(_)) | None => 0,
             });
         }
