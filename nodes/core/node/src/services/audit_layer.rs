@@ -5,6 +5,7 @@
 //! records.
 
 mod audit_trail_service;
+mod large_requests;
 mod request_summaries;
 
 use std::{
@@ -20,7 +21,7 @@ use api_types::{
     TenantName,
     rpc_policies::{self, Audit, Method},
 };
-use axum::body::to_bytes;
+use axum::body::{HttpBody, to_bytes};
 use bytes::Bytes;
 use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
 use proto::v1::{AuditLine, WriteAuditRequest};
@@ -136,14 +137,16 @@ impl AuditLayer {
         S: Service<Request<Body>, Response = Response<Body>>,
     {
         let (record, request) = match self.prepare_record(change, request).await {
-            Ok((Some(record), request)) => (record, request),
-            Ok((None, request)) => return inner.call(request).await,
+            Ok(prepared) => prepared,
             Err(status) => return Ok(status.into_http()),
         };
+        let bytes = request.body().size_hint().lower() as usize;
+        let handler = large_requests::run(bytes, async move { inner.call(request).await });
+        let Some(record) = record else { return handler.await };
         // If the user is an agent, run the request first and write the audit record in the
         // background. An agent on a call must not wait for Raft replication.
         if record.role == AccessRole::Agent.as_str() {
-            let response = inner.call(request).await;
+            let response = handler.await;
             let outcome = response.as_ref().map_or_else(|_| "broke off".to_owned(), outcome_of);
             tokio::spawn(
                 async move { self.write_outcome(AuditLine { outcome, ..record }, 0).await },
@@ -154,7 +157,7 @@ impl AuditLayer {
             Ok(request_id) => request_id,
             Err(status) => return Ok(status.into_http()),
         };
-        let response = inner.call(request).await;
+        let response = handler.await;
         if let Some(name) = request_id {
             let outcome = response.as_ref().map_or_else(|_| "broke off".to_owned(), outcome_of);
             let changed = response.as_ref().ok().and_then(|it| it.extensions().get());
@@ -190,7 +193,8 @@ impl AuditLayer {
                 let bytes = bytes.map_err(|_| {
                     Status::resource_exhausted("the request is too large or was interrupted")
                 })?;
-                let request = decode(unary_message(&bytes)?).map_err(|_| {
+                let message = unary_message(&bytes)?;
+                let request = large_requests::step(bytes.len(), || decode(message)).map_err(|_| {
                     Status::invalid_argument(
                         "cannot decode the request: it is not a valid protobuf message for this gRPC method",
                     )
