@@ -104,6 +104,11 @@ async fn dispatch(db: &Database, task: PlanningTask) -> Result<PlanningResult, F
     Ok(result.into_inner())
 }
 
+/// Decodes an import's request. It can have many rows, so call this within [`compute`].
+fn decode<T: prost::Message + Default>(request: &[u8]) -> Result<T, String> {
+    T::decode(request).map_err(|error| format!("cannot decode the import: {error}"))
+}
+
 /// Runs a computation away from the worker's runtime, which also serves the tasks that calls wait for.
 async fn compute<T: Send + 'static>(
     limit: &'static Semaphore,

@@ -18,6 +18,7 @@ use api_types::{
 };
 use fastrand::Rng;
 use history_db::{Database, testing::TestDatabase};
+use prost::Message;
 
 use crate::calendar::{Calendar, Day, Direction};
 
@@ -87,7 +88,7 @@ impl Fixture {
     ) -> Result<ForecastHistoryImport, String> {
         let request =
             ImportForecastHistoryRequest { queue: queue.into(), intervals, ..Default::default() };
-        self.ask(planning::ImportHistory(request)).await
+        self.ask(planning::ImportHistory(request.encode_to_vec())).await
     }
 
     /// Imports half hours with a handle time of four minutes. `calls` gets the day and the local hour.
@@ -109,11 +110,8 @@ impl Fixture {
             let [agent, start, end, activity] = [(); 4].map(|()| cells.next().unwrap_or_default());
             ShiftRow { agent, start, end, activity, row: 0 }
         });
-        self.ask(planning::ImportShifts(ImportShiftsRequest {
-            shifts: shifts.collect(),
-            dry_run: false,
-        }))
-        .await
+        let request = ImportShiftsRequest { shifts: shifts.collect(), dry_run: false };
+        self.ask(planning::ImportShifts(request.encode_to_vec())).await
     }
 
     async fn forecast(&self, queue: &str, date: &str) -> Forecast {

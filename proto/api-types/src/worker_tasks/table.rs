@@ -240,12 +240,12 @@ pub mod planning {
         GetForecast(GetForecastRequest) -> (reply.Forecast: Forecast) => LONG;
         ListForecasts(ListForecastsRequest) -> (reply.Forecasts: ForecastList) => LONG;
         Simulate(SimulateStaffingRequest) -> (reply.Simulation: StaffingSimulation) => LONG.timeout_s(300);
-        ImportHistory(ImportForecastHistoryRequest) -> (reply.HistoryImport: ForecastHistoryImport) => LONG;
+        ImportHistory(Vec<u8>) -> (reply.HistoryImport: ForecastHistoryImport) => LONG;
         DeleteHistory(DeleteForecastHistoryRequest) -> (reply.Deleted: u32) => LONG;
         SetOverride(SetForecastOverrideRequest) -> (reply.DayOverride: ForecastOverride) => QUERY;
         ListOverrides(ListForecastOverridesRequest) -> (reply.Overrides: ForecastOverrideList) => QUERY;
 
-        ImportShifts(ImportShiftsRequest) -> (reply.ShiftImport: ShiftImport) => LONG;
+        ImportShifts(Vec<u8>) -> (reply.ShiftImport: ShiftImport) => LONG;
         DeleteShifts(DeleteShiftsRequest) -> (reply.Deleted: u32) => LONG;
         ListShifts(AgentDaysRequest) -> (reply.Shifts: ShiftList, next: NextPage) => QUERY;
         Adherence(AgentDaysRequest) -> (reply.Adherence: AdherenceReport, next: NextPage) => REPORT;

@@ -6,7 +6,7 @@ use api_types::v1::{
 };
 use history_db::planning::DayOverride;
 
-use super::{Context, Failure, STEPS, compute};
+use super::{Context, Failure, STEPS, compute, decode};
 use crate::{
     calendar::{Direction, date},
     forecast,
@@ -18,10 +18,14 @@ const PERCENT_MAX: i32 = 1_000;
 
 pub(super) async fn import(
     cx: Context,
-    request: ImportForecastHistoryRequest,
+    request: Vec<u8>,
 ) -> Result<ForecastHistoryImport, Failure> {
-    let (queue, is_dry_run, calendar) = (request.queue.clone(), request.dry_run, cx.calendar);
-    let import = compute(&STEPS, move || forecast::import::check(&calendar, &request)).await??;
+    let calendar = cx.calendar;
+    let check = move || {
+        let request: ImportForecastHistoryRequest = decode(&request)?;
+        forecast::import::check(&calendar, &request).map(|it| (it, request.queue, request.dry_run))
+    };
+    let (import, queue, is_dry_run) = compute(&STEPS, check).await??;
     if !is_dry_run {
         cx.store.import_intervals(&queue, &import.periods, &import.intervals).await?;
     }

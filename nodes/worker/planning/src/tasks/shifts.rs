@@ -18,7 +18,7 @@ use history_db::{
     planning::{Activity, AgentState, LOGGED_OUT, Shift, ShiftOverlap},
 };
 
-use super::{Context, Failure, STEPS, compute};
+use super::{Context, Failure, STEPS, compute, decode};
 use crate::{
     calendar::{DAY_MS, Day, Direction, date},
     shifts::{self, adherence},
@@ -47,14 +47,14 @@ struct Page<'a, T> {
     has_more: bool,
 }
 
-pub(super) async fn import(
-    cx: Context,
-    request: ImportShiftsRequest,
-) -> Result<ShiftImport, Failure> {
-    let (calendar, agents, rows) = (cx.calendar, cx.documents, request.shifts);
-    let check = move || shifts::import::check(&calendar, &agents, &rows);
-    let (shifts, summary) = compute(&STEPS, check).await??;
-    match cx.store.import_shifts(&shifts, request.dry_run).await? {
+pub(super) async fn import(cx: Context, request: Vec<u8>) -> Result<ShiftImport, Failure> {
+    let (calendar, agents) = (cx.calendar, cx.documents);
+    let check = move || {
+        let request: ImportShiftsRequest = decode(&request)?;
+        shifts::import::check(&calendar, &agents, &request.shifts).map(|it| (it, request.dry_run))
+    };
+    let ((shifts, summary), is_dry_run) = compute(&STEPS, check).await??;
+    match cx.store.import_shifts(&shifts, is_dry_run).await? {
         Ok(replaced) => Ok(ShiftImport { replaced: replaced as u32, ..summary }),
         Err(ShiftOverlap { agent, day }) => Err(format!(
             "the shifts of {agent} on {} and {} would overlap, and one of them is already stored; \

@@ -121,8 +121,8 @@ async fn shifts_are_stored_whole_or_not_at_all() {
             activity: "Off".into(),
             ..Default::default()
         };
-        let dry_run =
-            planning::ImportShifts(ImportShiftsRequest { shifts: vec![off], dry_run: true });
+        let request = ImportShiftsRequest { shifts: vec![off], dry_run: true };
+        let dry_run = planning::ImportShifts(request.encode_to_vec());
         assert_eq!(fixture.ask(dry_run).await.map(|it| it.replaced), Ok(1));
         assert_eq!(listed(&mut fixture).await, stored);
 

@@ -1,6 +1,7 @@
 //! The methods of the `Forecasts` service.
 
 use api_types::worker_tasks::planning;
+use prost::Message;
 use proto::v1::{
     DeleteForecastHistoryRequest, DeleteForecastHistoryResponse, Forecast, ForecastHistoryImport,
     ForecastList, ForecastOverride, ForecastOverrideList, GetForecastRequest,
@@ -49,7 +50,9 @@ impl forecasts_server::Forecasts for PlanningService {
     ) -> RpcResult<ForecastHistoryImport> {
         let (requester, request) = self.open(request).await?;
         requester.require_change(&request.queue)?;
-        self.run(requester, planning::ImportHistory(request)).await.map(Response::new)
+        self.run(requester, planning::ImportHistory(request.encode_to_vec()))
+            .await
+            .map(Response::new)
     }
 
     async fn delete_forecast_history(

@@ -1,6 +1,7 @@
 //! The methods of the `Shifts` service.
 
 use api_types::worker_tasks::planning;
+use prost::Message;
 use proto::v1::{
     AdherenceDeviationList, AdherenceReport, AgentDaysRequest, AgentStatePeriodList,
     DeleteShiftsRequest, DeleteShiftsResponse, ImportShiftsRequest, ListAdherenceDeviationsRequest,
@@ -21,7 +22,9 @@ impl shifts_server::Shifts for PlanningService {
     async fn import_shifts(&self, request: Request<ImportShiftsRequest>) -> RpcResult<ShiftImport> {
         let (requester, request) = self.open(request).await?;
         let requester = requester.with_agents("", "")?;
-        self.run(requester, planning::ImportShifts(request)).await.map(Response::new)
+        self.run(requester, planning::ImportShifts(request.encode_to_vec()))
+            .await
+            .map(Response::new)
     }
 
     async fn delete_shifts(
