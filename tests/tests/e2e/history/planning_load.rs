@@ -1,10 +1,11 @@
-//! Measures twelve weeks of forecasts for 300 queues, and the time to answer calls meanwhile.
+//! Measures forecasts and imports for 300 queues and 5,000 agents, and the time to answer calls meanwhile.
 //!
 //! `CORDBOARD_OPTIMISED` names the `cordboard` executable to measure.
 
 use std::{
     env,
     fmt::Write as _,
+    fs,
     sync::Arc,
     thread,
     time::{Duration, Instant, SystemTime},
@@ -19,15 +20,21 @@ use tests::{
     processes::dev_cluster::{DevCluster, DevClusterOptions},
 };
 
+use super::planning::date;
+
 const QUEUES: usize = 300;
 const AGENTS: usize = 5_000;
+/// The most rows that one import can have.
+const IMPORTED_ROWS: usize = 400_000;
 /// The pause between two calls, which sets their rate.
 const CALL_GAP: Duration = Duration::from_millis(100);
 
 /// Two years of quarter hours from 6:00 to 22:00, and twelve weeks of shifts on five days of seven.
+/// An unlogged table is filled faster, and is read like any other.
 fn history_sql(today: u64) -> String {
     format!(
-        "INSERT INTO contact_totals (tenant, subject, name, span_ms, start_ms, offered, answers, talk_ms,
+        "ALTER TABLE contact_totals SET UNLOGGED;
+        INSERT INTO contact_totals (tenant, subject, name, span_ms, start_ms, offered, answers, talk_ms,
             answer_wait_ms, abandoned, contacts, answered, response_ms, identified, first_contacts,
             unresolved, repeat_callers, repeat_calls, csat_responses, csat_sum, wait_ms)
         SELECT 'main', 'queue', 'q' || queue, 900000, quarter * 900000, calls + 1, calls, calls * 240000,
@@ -45,6 +52,18 @@ fn history_sql(today: u64) -> String {
         WHERE (day + agent) % 7 < 5;
         ANALYZE"
     )
+}
+
+/// Replaces every agent's shifts from the third day on.
+fn largest_roster() -> anyhow::Result<String> {
+    let mut csv = "agent,start,end\n".to_owned();
+    for day in (3..).take(IMPORTED_ROWS / AGENTS) {
+        let date = date(day)?;
+        for agent in 0..AGENTS {
+            writeln!(csv, "a{agent},{date} 09:00,{date} 17:00")?;
+        }
+    }
+    Ok(csv)
 }
 
 #[test]
@@ -86,30 +105,37 @@ fn twelve_weeks_for_300_queues_take_less_than_a_minute() -> anyhow::Result<()> {
         caller.phone.hang_up(&call);
         anyhow::Ok(elapsed_us)
     };
+    let print_calls = |times_us: &[u64]| {
+        let [p50, p99, most] = [50.0, 99.0, 100.0].map(|it| percentile(times_us, it) / 1_000.0);
+        println!("  {} calls: p50 {p50:.1} ms, p99 {p99:.1} ms, max {most:.1} ms", times_us.len());
+    };
     let client = &*cluster;
-    let timed = |command: &str| {
-        let started = Instant::now();
-        let output = client.query(&Vec::from_iter(command.split(' ')))?;
-        println!("cordctl {command}: {:.1?}", started.elapsed());
-        anyhow::Ok((output, started.elapsed()))
+    let beside_calls = |command: &str| {
+        thread::scope(|scope| {
+            let (started, mut times_us) = (Instant::now(), Vec::new());
+            let arguments = Vec::from_iter(command.split(' '));
+            let query = scope.spawn(move || (client.query(&arguments), started.elapsed()));
+            while !query.is_finished() {
+                times_us.push(answer_us()?);
+            }
+            let (output, elapsed) = query.join().expect("the thread does not panic");
+            println!("cordctl {command}: {elapsed:.1?}");
+            print_calls(&times_us);
+            anyhow::Ok((output?, elapsed))
+        })
     };
 
-    let idle_us = (0..150).map(|_| answer_us()).collect::<Result<Vec<_>, _>>()?;
-    let mut busy_us = Vec::new();
-    let (forecasts, elapsed) = thread::scope(|scope| {
-        let list = scope.spawn(|| timed("forecast list --days 84 --interval 15m"));
-        while !list.is_finished() {
-            busy_us.push(answer_us()?);
-        }
-        list.join().expect("the thread does not panic")
-    })?;
-    for (name, times_us) in [("idle", &idle_us), ("during the forecasts", &busy_us)] {
-        let [p50, p99] = [50.0, 99.0].map(|it| percentile(times_us, it) / 1_000.0);
-        println!("{} calls {name}: answered in {p50:.1} ms, p99 {p99:.1} ms", times_us.len());
-    }
-    timed("forecast show q1 --days 7")?;
-    timed("shift deviations")?;
-    timed("forecast simulate q1 --date tomorrow")?;
+    println!("idle");
+    print_calls(&(0..150).map(|_| answer_us()).collect::<Result<Vec<_>, _>>()?);
+    let (forecasts, elapsed) = beside_calls("forecast list --days 84 --interval 15m")?;
+    beside_calls("forecast show q1 --days 7")?;
+    beside_calls("shift deviations")?;
+
+    let roster = tempfile::Builder::new().suffix(".csv").tempfile()?;
+    fs::write(&roster, largest_roster()?)?;
+    let (import, _) = beside_calls(&format!("shift import {} --yes", roster.path().display()))?;
+    ensure!(import["shifts"] == IMPORTED_ROWS, "{import}");
+    beside_calls("forecast simulate q1 --date tomorrow")?;
 
     let complete =
         (0..QUEUES).filter(|index| forecasts[index]["hours_planned"].as_f64() > Some(0.0));
