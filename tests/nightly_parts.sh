@@ -46,9 +46,13 @@ faults() {
     "$release_folder/faults" "$@"
 }
 
+# simulate FLAG SEEDS: the simulator uses one core, so each core takes batches of five seeds.
 simulate() {
+    local first
     "$cargo" build "${RELEASE[@]}" -p sim --bin sim
-    "$release_folder/sim" "$@"
+    for ((first = 1; first <= $2; first += 5)); do
+        echo --from $first --seeds $(($2 - first < 5 ? $2 - first + 1 : 5))
+    done | xargs --no-run-if-empty -L 1 -P "$(nproc)" "$release_folder/sim" "$1"
 }
 
 upgrade_from() {
@@ -122,8 +126,8 @@ part_other_slow_tests() {
 }
 
 part_fuzz() { make fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-300}"; }
-part_simulation() { simulate --long --seeds "${SEEDS:-150}"; }
-part_campaign_simulation() { simulate --campaigns --seeds "${SEEDS:-1000}"; }
+part_simulation() { simulate --long "${SEEDS:-150}"; }
+part_campaign_simulation() { simulate --campaigns "${SEEDS:-1000}"; }
 
 part_packaging() {
     tests/packages.sh kubernetes
