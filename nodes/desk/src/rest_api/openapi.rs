@@ -145,7 +145,8 @@ fn security(route: &Route, access: &ScopeAccess) -> Vec<Value> {
 fn parameters(schemas: &mut Schemas<'_>, route: &Route) -> Vec<Value> {
     let mut all = Vec::new();
     let mut add = |name: &str, location: &str, is_required: bool, mut schema: Value| {
-        if schema["type"] == "string" && name != PAGE_TOKEN {
+        let may_be_empty = name == PAGE_TOKEN || name.eq_ignore_ascii_case(idempotency::KEY_HEADER);
+        if schema["type"] == "string" && !may_be_empty {
             schema["minLength"] = 1.into();
         }
         let mut parameter = json!({ "name": name, "in": location, "required": is_required });
