@@ -19,6 +19,9 @@ use tests::processes::{
 const BYTES_PER_S: f64 = 500_000.0;
 /// Number of bytes that the throttling TCP proxy forwards at a time.
 const CHUNK_BYTES: usize = 8 << 10;
+/// The link stops once for this time, which is longer than a node waits for a silent gateway.
+const STALL: Duration = Duration::from_secs(2);
+const STALL_AFTER_BYTES: usize = 256 << 10;
 /// Number of agents to configure, which makes the backup as large as that of a big contact centre.
 const AGENT_COUNT: u32 = 20_000;
 
@@ -42,8 +45,12 @@ fn start_slow_proxy(upstream: SocketAddr) -> anyhow::Result<SocketAddr> {
 }
 
 fn copy_throttled(mut from: TcpStream, mut to: TcpStream) {
-    let (began, mut passed, mut chunk) = (Instant::now(), 0, vec![0; CHUNK_BYTES]);
+    let (mut began, mut passed, mut chunk) = (Instant::now(), 0, vec![0; CHUNK_BYTES]);
     while let Ok(count @ 1..) = from.read(&mut chunk) {
+        if (passed..passed + count).contains(&STALL_AFTER_BYTES) {
+            thread::sleep(STALL);
+            began += STALL;
+        }
         passed += count;
         let due = Duration::from_secs_f64(passed as f64 / BYTES_PER_S);
         thread::sleep(due.saturating_sub(began.elapsed()));
@@ -55,7 +62,7 @@ fn copy_throttled(mut from: TcpStream, mut to: TcpStream) {
 }
 
 #[test]
-fn backup_completes_over_slow_link() -> anyhow::Result<()> {
+fn backup_completes_over_slow_link_that_stalls() -> anyhow::Result<()> {
     let mut cluster =
         DevCluster::start(DevClusterOptions::one_node("kind: Queue\nname: support\n"))?;
     let mut text = String::new();
@@ -83,7 +90,7 @@ fn backup_completes_over_slow_link() -> anyhow::Result<()> {
     ensure!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
     let (bytes, took) = (fs::metadata(&saved)?.len(), began.elapsed());
     ensure!(
-        bytes > 1 << 20 && took > Duration::from_secs(2),
+        bytes > 1 << 20 && took > STALL + Duration::from_secs(2),
         "the transfer is too small or too fast to test a slow link: {bytes} bytes in {took:?}"
     );
     Ok(())

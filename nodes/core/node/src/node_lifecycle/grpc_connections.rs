@@ -27,13 +27,14 @@ use tower::{Service, ServiceExt as _};
 
 /// These pings detect a failed gateway or worker. A gateway's lease begins to expire when its
 /// connection is closed (ADR 0040).
-const CLIENT_PINGS: Pings =
+const FAILOVER_PINGS: Pings =
     Pings { interval: Duration::from_millis(250), timeout: Duration::from_millis(600) };
 /// Raft's heartbeats detect a failed node, so these pings only free its connections.
 const NODE_PINGS: Pings =
     Pings { interval: Duration::from_secs(2), timeout: Duration::from_secs(2) };
-/// Closing a busy desk server's connection would make it busier, because all its tabs start again.
-const DESK_PINGS: Pings =
+/// Closing a busy desk server's connection would make it busier, because all its tabs start again. A
+/// user's client can be silent for seconds, on a slow link or while it encodes a large import.
+const CLIENT_PINGS: Pings =
     Pings { interval: Duration::from_secs(5), timeout: Duration::from_secs(10) };
 /// Maximum number of HTTP/2 streams that a client may cancel before the server has accepted them.
 /// Exceeding it closes the connection.
@@ -150,7 +151,8 @@ fn serve(
     let caller = connection.connect_info();
     let pings = match caller.role() {
         AccessRole::Node => NODE_PINGS,
-        AccessRole::Desk => DESK_PINGS,
+        // Without mTLS, gateways and workers are anonymous.
+        AccessRole::Gateway | AccessRole::Worker | AccessRole::Anonymous => FAILOVER_PINGS,
         _ => CLIENT_PINGS,
     };
     let mut builder = http2::Builder::new(runtime.clone());
