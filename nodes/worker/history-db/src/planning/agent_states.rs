@@ -1,6 +1,6 @@
 //! Reads agents' states, which adherence compares with their shifts.
 
-use std::ops::Range;
+use std::{collections::HashSet, ops::Range};
 
 use super::PlanningStore;
 use crate::{Error, Value, statement::key_equals};
@@ -45,20 +45,23 @@ impl PlanningStore {
         self.each_agent(agents, &format!("started_at <= $3 {LATEST}"), &[at_ms]).await
     }
 
-    /// Returns an agent's state at the start of a period, followed by up to `limit` later ones in it.
+    /// Returns each agent's state at the start of a period and up to `limit` later ones in it, by agent
+    /// and time.
     pub async fn states_in(
         &self,
-        agent: &str,
+        agents: &[&str],
         period: &Range<u64>,
         limit: usize,
     ) -> Result<Vec<AgentState>, Error> {
-        let mut states = self.states_at(&[agent], period.start).await?;
-        if states.first().is_some_and(|first| first.ended_ms.is_none_or(|ms| ms >= period.end)) {
-            return Ok(states);
-        }
+        let mut states = self.states_at(agents, period.start).await?;
+        let lasts = |state: &&AgentState| state.ended_ms.is_none_or(|ms| ms >= period.end);
+        let unchanged: HashSet<&str> = states.iter().filter(lasts).map(|it| &*it.agent).collect();
+        let changed = Vec::from_iter(agents.iter().copied().filter(|it| !unchanged.contains(it)));
+
         let later =
             format!("started_at > $3 AND started_at < $4 ORDER BY agent, started_at LIMIT {limit}");
-        states.extend(self.each_agent(&[agent], &later, &[period.start, period.end]).await?);
+        states.extend(self.each_agent(&changed, &later, &[period.start, period.end]).await?);
+        states.sort_by(|a, b| (&a.agent, a.started_ms).cmp(&(&b.agent, b.started_ms)));
         Ok(states)
     }
 

@@ -36,6 +36,8 @@ const DEVIATIONS_MAX: usize = 1_000;
 const GRACE_SECONDS_DEFAULT: u32 = 60;
 /// One statement reads the shifts of about this many agents and days.
 const SHIFTS_PER_READ: usize = 1_500;
+/// One statement reads the states of about this many agents and days.
+const STATE_DAYS_PER_READ: usize = 140;
 
 /// Collects the rows that follow the previous page.
 struct Page<'a, T> {
@@ -111,33 +113,46 @@ pub(super) async fn adherence(
     let agents = if period.is_empty() { Vec::new() } else { agents(cx) };
 
     let mut page = Page::new(cx, request, ADHERENCE_PAGE_SIZE_MAX);
+    let agents_per_batch = page.size.min(STATE_DAYS_PER_READ).div_ceil(days.clone().count());
     'page: for agents in agents.chunks(agents_per_read(&shift_days)) {
         let shifts = cx.store.shifts(agents, shift_days.clone()).await?;
-        for (agent, activities) in activities_by_agent(&shifts) {
-            let states = cx.store.states_in(agent, &period, STATES_MAX).await?;
-            if states.len() >= STATES_MAX {
-                return Err(format!(
-                    "days: {agent} has too many state changes; ask for fewer days"
-                )
-                .into());
-            }
-            for day in days.clone() {
-                let part = elapsed(cx, day..day + 1);
-                if let Some(row) = adherence::of_period(&part, &activities, &states) {
-                    let date = date(day).to_string();
-                    page.add(agent, part.start, || AdherenceRow {
-                        agent: agent.to_owned(),
-                        date,
-                        ..row
-                    });
-                }
-            }
+        let schedules = Vec::from_iter(activities_by_agent(&shifts));
+        for batch in schedules.chunks(agents_per_batch) {
+            add_adherence(cx, &mut page, &days, batch).await?;
             if page.has_more {
                 break 'page;
             }
         }
     }
     Ok(page.finish(|rows| AdherenceReport { rows, ..AdherenceReport::default() }))
+}
+
+/// Adds the rows of some agents, who must be in order.
+async fn add_adherence(
+    cx: &Context,
+    page: &mut Page<'_, AdherenceRow>,
+    days: &Range<Day>,
+    schedules: &[(&str, Vec<&Activity>)],
+) -> Result<(), Failure> {
+    let agents: Vec<&str> = schedules.iter().map(|(agent, _)| *agent).collect();
+    let all_states = cx.store.states_in(&agents, &elapsed(cx, days.clone()), STATES_MAX).await?;
+    let mut by_agent = all_states.chunk_by(|a, b| a.agent == b.agent).peekable();
+
+    for &(agent, ref activities) in schedules {
+        let states = by_agent.next_if(|states| states[0].agent == agent).unwrap_or_default();
+        if states.len() >= STATES_MAX {
+            let message = format!("days: {agent} has too many state changes; ask for fewer days");
+            return Err(message.into());
+        }
+        for day in days.clone() {
+            let part = elapsed(cx, day..day + 1);
+            if let Some(row) = adherence::of_period(&part, activities, states) {
+                let date = date(day).to_string();
+                page.add(agent, part.start, || AdherenceRow { agent: agent.into(), date, ..row });
+            }
+        }
+    }
+    Ok(())
 }
 
 pub(super) async fn agent_states(
@@ -153,7 +168,7 @@ pub(super) async fn agent_states(
     for agent in agents {
         let resumed = cx.after.as_ref().filter(|after| after.name == agent);
         let rest = resumed.map_or(period.start, |after| after.started_ms)..period.end;
-        for row in cx.store.states_in(agent, &rest, page.size + 1).await? {
+        for row in cx.store.states_in(&[agent], &rest, page.size + 1).await? {
             let start_ms = row.started_ms.max(period.start);
             let end_ms = row.ended_ms.unwrap_or(u64::MAX).min(period.end);
             page.add(agent, start_ms, || AgentStatePeriod {

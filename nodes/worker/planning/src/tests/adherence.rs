@@ -10,11 +10,14 @@ const AGENTS: &str = "--- { kind: Agent, name: anna }\n--- { kind: Agent, name: 
 
 /// Stores the states that `anna` entered, each with its time.
 async fn store_states(fixture: &Fixture, changes: &[(u64, &str)]) {
-    let mut from = "absent";
-    let records = changes.iter().map(|&(at_ms, to)| {
-        let from = std::mem::replace(&mut from, to).into();
-        let change =
-            AgentRecord { agent: "anna".into(), from, to: to.into(), ..Default::default() };
+    store_agent_states(fixture, changes.iter().map(|&(at_ms, to)| ("anna", at_ms, to))).await;
+}
+
+async fn store_agent_states(fixture: &Fixture, changes: impl Iterator<Item = (&str, u64, &str)>) {
+    let mut current = std::collections::HashMap::new();
+    let records = changes.map(|(agent, at_ms, to)| {
+        let from = current.insert(agent, to).unwrap_or("absent").into();
+        let change = AgentRecord { agent: agent.into(), from, to: to.into(), ..Default::default() };
         let (tenant, kind) = (fixture.task.tenant.clone(), Some(record::Kind::Agent(change)));
         Record { at_ms, tenant, kind, ..Default::default() }
     });
@@ -92,6 +95,39 @@ async fn night_shift_across_a_clock_change_matches_a_count_of_each_second() {
                 assert_eq!(Vec::from_iter(rows), expected, "seed {seed}");
             }
             assert_eq!(exported_ms(&mut fixture, sunday).await, (24 + extra) as u64 * 3_600_000);
+        }
+    }
+}
+
+#[tokio::test]
+async fn each_agent_is_compared_with_their_own_states_at_any_page_size() {
+    let names = ["a-z", "a10", "a2", "ab", "b"];
+    let agents = names.map(|name| format!("--- {{ kind: Agent, name: {name} }}\n")).concat();
+    let shifts = names.map(|name| format!("{name}, 2027-03-02 09:00, 2027-03-02 17:00")).join("\n");
+    // a10 has no state at all, and that of ab lasts the whole day.
+    let changes = [
+        ("ab", time("2027-03-01 08:00"), "ready"),
+        ("b", time("2027-03-01 09:00"), "ready"),
+        ("a2", time("2027-03-02 10:00"), "ready"),
+        ("b", time("2027-03-02 11:00"), "not-ready"),
+        ("a-z", time("2027-03-02 12:00"), "ready"),
+    ];
+    for server in TestDatabase::both() {
+        let mut fixture = Fixture::on(server, "2027-03-04", &agents);
+        fixture.import_shifts(&shifts).await.expect("the shifts are valid");
+        store_agent_states(&fixture, changes.into_iter()).await;
+
+        for page_size in 1..=6 {
+            let mut adherent_hours = Vec::new();
+            for _ in 0..5_u32.div_ceil(page_size) {
+                let date = "2027-03-02".into();
+                let request = AgentDaysRequest { date, page_size, ..Default::default() };
+                let (page, next) = fixture.ask(planning::Adherence(request)).await.expect("a page");
+                adherent_hours.extend(page.rows.iter().map(|it| it.adherent_ms / 3_600_000));
+                fixture.task.after = next;
+            }
+            assert_eq!(adherent_hours, [5, 0, 7, 8, 2], "page size {page_size}");
+            assert_eq!(fixture.task.after, None);
         }
     }
 }
