@@ -15,7 +15,9 @@ test('invalid values in the URL fall back to the defaults', () => {
   for (const query of ['', 'date=2027-02-30&days=85', 'date=9999-12-31&days=0', 'date=soon&days=1.5']) {
     assert.deepEqual(parsePeriod(new URLSearchParams(query), '2027-01-01'), { date: '2027-01-01', days: 7 }, query);
   }
-  assert.deepEqual(parsePeriod(new URLSearchParams('days=14'), '2027-01-14', true), { date: '2027-01-01', days: 14 });
+  assert.deepEqual(parsePeriod(new URLSearchParams('days=14'), '2027-01-14', 'until-today'), { date: '2027-01-01', days: 14 });
+  assert.deepEqual(parsePeriod(new URLSearchParams(), '2027-01-01', 'from-yesterday'), { date: '2026-12-31', days: 7 });
+  assert.deepEqual(parsePeriod(new URLSearchParams('days=1'), '2027-01-01', 'from-yesterday'), { date: '2027-01-01', days: 1 });
   assert.deepEqual(parseWhatIf(new URLSearchParams('patience_seconds=0&shrinkage_percent=&service_level_goal_percent=100&concurrency=x')), { patience_seconds: 0 });
 });
 

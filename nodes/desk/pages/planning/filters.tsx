@@ -9,7 +9,7 @@ import { addDays, dateOf } from '../ui/days.ts';
 import { Field, SelectField } from '../ui/field.tsx';
 import { timeZone } from '../ui/format.ts';
 import { t } from './messages.ts';
-import { EARLIEST_DATE, FORECAST_DAYS_MAX, LATEST_DATE, parsePeriod, type Period } from './period.ts';
+import { EARLIEST_DATE, FORECAST_DAYS_MAX, LATEST_DATE, parsePeriod, type DefaultPeriod, type Period } from './period.ts';
 
 type Changes = Record<string, string | undefined>;
 
@@ -32,12 +32,11 @@ export function slowRequest(): AbortSignal {
   return AbortSignal.timeout(SLOW_REQUEST_TIMEOUT_MS);
 }
 
-/** Unless the URL has a date, the period starts today, or ends today if `looksBack` is set. */
-export function useFilters({ looksBack = false } = {}): Filters {
+export function useFilters(fallback?: DefaultPeriod): Filters {
   const { path, query } = useRoute();
   const today = dateOf(serverTime(), timeZone());
   return {
-    period: parsePeriod(query, today, looksBack),
+    period: parsePeriod(query, today, fallback),
     today,
     interval: query.get('interval') === '15m' ? '15m' : '30m',
     query,

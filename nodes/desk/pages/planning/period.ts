@@ -11,6 +11,9 @@ export interface Period {
   days: number;
 }
 
+/** The period that a tab shows if the URL has no date. A single day is always today. */
+export type DefaultPeriod = 'from-today' | 'from-yesterday' | 'until-today';
+
 /** The minimum and the maximum of each setting that a request can replace. */
 export const WHAT_IF_RANGES = {
   service_level_goal_percent: [1, 99], service_level_seconds: [1, 86_400], shrinkage_percent: [0, 90], occupancy_max_percent: [10, 100],
@@ -25,12 +28,13 @@ function wholeNumber(text: string | null, min: number, max: number): number | un
   return /^\d+$/.test(text ?? '') && Number(text) >= min && Number(text) <= max ? Number(text) : undefined;
 }
 
-/** Reads the period. The default is one week that starts today, or that ends today if `looksBack` is set. */
-export function parsePeriod(query: URLSearchParams, today: string, looksBack = false): Period {
+/** Reads the period. Its default length is one week. */
+export function parsePeriod(query: URLSearchParams, today: string, fallback: DefaultPeriod = 'from-today'): Period {
   const date = query.get('date') ?? '';
   const isValid = isDate(date) && date >= EARLIEST_DATE && date <= LATEST_DATE;
   const days = wholeNumber(query.get('days'), 1, FORECAST_DAYS_MAX) ?? 7;
-  return { date: isValid ? date : addDays(today, looksBack ? 1 - days : 0), days };
+  const offset = { 'from-today': 0, 'from-yesterday': days > 1 ? -1 : 0, 'until-today': 1 - days }[fallback];
+  return { date: isValid ? date : addDays(today, offset), days };
 }
 
 /** Removes the days that are too far ahead for a forecast, which may be all of them. */

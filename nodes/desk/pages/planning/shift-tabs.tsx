@@ -43,7 +43,9 @@ const ADHERENCE_COLUMNS: NumberColumn<AdherenceRow>[] = [
 ];
 
 export function ShiftsTab(): VNode {
-  const [{ session }, filters, names] = [useApp(), useFilters(), useNames()];
+  const [{ session }, names] = [useApp(), useNames()];
+  // An agent's current shift may have begun before midnight.
+  const filters = useFilters(canMonitor(session) ? 'from-today' : 'from-yesterday');
   const { request, columns, fields } = useAgentDays(filters, SHIFT_COLUMNS);
   const [deletions, setDeletions] = useState(0);
 
@@ -72,7 +74,7 @@ export function ShiftsTab(): VNode {
 }
 
 export function AdherenceTab(): VNode {
-  const [filters, names] = [useFilters({ looksBack: true }), useNames()];
+  const [filters, names] = [useFilters('until-today'), useNames()];
   const { request, columns, fields } = useAgentDays(filters, ADHERENCE_COLUMNS);
   return (
     <>
