@@ -100,14 +100,16 @@ async fn resume(
         .send("database resume", ResumeDatabaseRequest {}, HistoryDatabaseClient::resume)
         .await?;
 
-    output.show(&json_object! { reply => resumed }, |page| { for suspension in &reply.resumed {
+    output.show(&json_object! { reply => resumed }, |page| {
+        for suspension in &reply.resumed {
             page.line(format_args!(
                 "Resumed the campaigns, SMS and retention of tenant {}.",
                 suspension.tenant
             ));
         }
         if reply.resumed.is_empty() {
-            page.line("Nothing was suspended. A restored database is checked only when a worker has reached it.");
+            page.line("Nothing was suspended. Any recovery reports are now acknowledged.");
+            page.line("A restored database is checked only when a worker has reached it.");
         }
     })
 }

@@ -111,7 +111,7 @@ impl Report {
                 format!(" of webhook {subject}"),
             ),
             Kind::ForecastChanges => (
-                ("history import or override", "history imports or overrides"),
+                ("import, deletion or override", "imports, deletions or overrides"),
                 format!(" for the forecast of queue {subject}"),
             ),
             Kind::ShiftChanges => (("change to a shift", "changes to shifts"), String::new()),
