@@ -78,11 +78,16 @@ pub(crate) fn with_lf_line_endings(text: &str) -> String {
 fn binary_format_error(bytes: &[u8]) -> Option<&'static str> {
     const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
     const OLE_MAGIC: &[u8] = b"\xd0\xcf\x11\xe0";
+    const PNG_MAGIC: &[u8] = b"\x89PNG";
+    const JPEG_MAGIC: &[u8] = b"\xff\xd8\xff";
     let is_workbook = bytes.starts_with(ZIP_MAGIC) || bytes.starts_with(OLE_MAGIC);
     if is_workbook {
         return Some(
             "the file is a spreadsheet or an archive, not text; use `cordctl import` for spreadsheets",
         );
+    }
+    if bytes.starts_with(PNG_MAGIC) || bytes.starts_with(JPEG_MAGIC) {
+        return Some("the file is an image, not text");
     }
     bytes.starts_with(b"%PDF-").then_some("the file is a PDF, not text")
 }

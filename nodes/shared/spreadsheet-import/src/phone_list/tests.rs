@@ -115,6 +115,8 @@ fn unusable_file_is_refused_before_any_row_is_returned() {
         (b"12345678,+49305550001\n".to_vec(), "no column of phone numbers"),
         (b"phone,name\n".to_vec(), "no rows below its header"),
         (b"%PDF-1.7".to_vec(), "a PDF"),
+        (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR".to_vec(), "an image"),
+        (b"\xff\xd8\xff\xe0\0\x10JFIF\0".to_vec(), "an image"),
         (b"PK\x03\x04 damaged".to_vec(), "list: "),
         (format!("{large}+49305550001,\"Ada\n").into_bytes(), "row 12002: a quote"),
         ([large.as_bytes(), b"+49305550001,J\xfcrgen\n"].concat(), "invalid UTF-8 in line 24002"),
