@@ -128,8 +128,15 @@ pub fn packets_delayed(test_run: &mut FaultTestRun) -> anyhow::Result<FaultEvide
     )))
 }
 
+/// Measures the fastest of several TCP handshakes, because background packet loss delays some by a second.
 fn connect_ms(test_run: &mut FaultTestRun, id: &str) -> anyhow::Result<f64> {
-    let began = Instant::now();
-    TcpStream::connect_timeout(&test_run.cluster.machine(id)?.http(), Duration::from_secs(5))?;
-    Ok(began.elapsed().as_secs_f64() * 1_000.0)
+    const COUNT: u32 = 5;
+    let address = test_run.cluster.machine(id)?.http();
+    let mut fastest = Duration::MAX;
+    for _ in 0..COUNT {
+        let began = Instant::now();
+        TcpStream::connect_timeout(&address, Duration::from_secs(10))?;
+        fastest = fastest.min(began.elapsed());
+    }
+    Ok(fastest.as_secs_f64() * 1_000.0)
 }
