@@ -44,7 +44,8 @@ def create_volume(machine: Machine, number: int) -> dict[str, Any]:
         "metadata": {"name": f"{machine.name}-{number}"},
         "spec": {
             "storageClassName": "disks",
-            "capacity": {"storage": "20Gi"},
+            # A cluster that is restored after "Grow the disks" claims this size.
+            "capacity": {"storage": "50Gi"},
             "accessModes": ["ReadWriteOnce"],
             "local": {"path": str(folder)},
             "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_machine]}]}},
