@@ -27,7 +27,8 @@ def main(desk: str, token: str) -> int:
         "--suppress-health-check=all",
         f"--seed={os.environ.get('SEED') or 1}",
     ]
-    return subprocess.run(command, check=False).returncode
+    hooks = {"SCHEMATHESIS_HOOKS": str(Path(__file__).with_name("hooks.py")), "PYTHONDONTWRITEBYTECODE": "1"}
+    return subprocess.run(command, env=os.environ | hooks, check=False).returncode
 
 
 if __name__ == "__main__":
