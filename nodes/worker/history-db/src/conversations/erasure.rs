@@ -37,12 +37,9 @@ impl MessageStore {
         request: &EraseConversations,
     ) -> Result<ErasedConversations, Error> {
         // Every erasure begins with a search, which a tenant with only calls must pass without the store.
-        let checking = self.ensure_current(tenant, 0, Freshness::Current);
         let is_search = request.dry_run && self.db.has_journal_tables().await?;
-        if is_search && self.position(tenant).await? == 0 {
-            drop(timeout(OPTIONAL_CHECK_TIMEOUT, checking).await);
-        } else {
-            checking.await?;
+        if !is_search || Box::pin(self.has_known_entries(tenant)).await? {
+            self.ensure_current(tenant, 0, Freshness::Current).await?;
         }
         let (ids, keys) = Box::pin(self.find_person(tenant, request)).await?;
         let mut result = ErasedConversations {
@@ -63,6 +60,15 @@ impl MessageStore {
             result.store_error = error.to_string();
         }
         Ok(result)
+    }
+
+    /// Returns true if the database has a journal entry of the tenant, or the store lists one in time.
+    async fn has_known_entries(&self, tenant: &str) -> Result<bool, Error> {
+        if self.position(tenant).await? > 0 {
+            return Ok(true);
+        }
+        let first = timeout(OPTIONAL_CHECK_TIMEOUT, self.next_entry(tenant, 0)).await;
+        Ok(matches!(first, Ok(Ok(Some(_)))))
     }
 
     /// Returns the conversations in the order of their discovery, and all keys that were followed.

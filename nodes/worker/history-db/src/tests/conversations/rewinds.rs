@@ -77,6 +77,33 @@ async fn restored_dump_or_empty_database_is_brought_up_to_date() {
 }
 
 #[tokio::test]
+async fn search_for_an_erasure_never_reads_a_partly_replayed_database() {
+    const LISTING_REQUESTS: usize = 2;
+    let test = TestDatabase::sqlite();
+    let worker = Worker::of(&test.open(), "a");
+    worker.db.has_journal_tables().await.expect("the schema is created");
+    back_up(&worker, 0).await;
+    let search = async |id, successful_requests| {
+        let mut faults = vec![None; successful_requests];
+        faults.push(Some(StoreFault::RequestLost));
+        worker.objects.state().faults = faults.into();
+        let search = Operation::Erase(EraseConversations { dry_run: true, ..by_id(id) });
+        let result = worker.restarted().try_run(search).await;
+        result.ok().map(|it| it.erased.unwrap_or_default().conversations)
+    };
+    assert_eq!(search(1, 0).await, Some(vec![]), "a tenant with only calls needs no store");
+
+    worker.send(api("ada", "1", "One")).await;
+    let id = worker.send(api("bob", "1", "Forget me")).await.conversation;
+    let mut outcomes = BTreeSet::new();
+    for successful_requests in LISTING_REQUESTS..20 {
+        restore(&worker, 0).await;
+        outcomes.insert(search(id, successful_requests).await);
+    }
+    assert_eq!(outcomes, [None, Some(vec![id])].into());
+}
+
+#[tokio::test]
 async fn reader_notices_a_rewind_that_another_worker_has_written_past() {
     let test = TestDatabase::sqlite();
     let reader = Worker::of(&test.open(), "a");
