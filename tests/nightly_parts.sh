@@ -3,7 +3,7 @@
 # Each part builds what it needs, so it can run alone or on another machine. The two long builds are also parts of their
 # own, so that they do not count against the time limit of the tests that follow them.
 ALL_PARTS=(
-    advisories debug-build lints slow-unit-tests rewinds
+    advisories debug-build lints slow-unit-tests acd-tests simulator-tests rewinds
     release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14
     campaign-tests history-tests recording-tests chat-load planning-load speech-accuracy other-slow-tests
     fuzz simulation campaign-simulation packaging kubernetes soak-1 soak-2
@@ -82,7 +82,9 @@ part_lints() {
     "$cargo" nextest run -p media --locked --features media/g729
 }
 
-part_slow_unit_tests() { slow_tests 'not binary(e2e)'; }
+part_slow_unit_tests() { slow_tests 'not (binary(e2e) or package(=acd) or package(=sim))'; }
+part_acd_tests() { slow_tests 'package(=acd)'; }
+part_simulator_tests() { slow_tests 'package(=sim)'; }
 
 part_rewinds() {
     tests/packages.sh
