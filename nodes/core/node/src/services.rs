@@ -45,6 +45,7 @@ pub(crate) mod idempotency_layer;
 mod inbox_warnings;
 pub mod internal_query_service;
 pub(crate) mod join_identity_guard;
+mod large_requests;
 pub(crate) mod planning_service;
 pub(crate) mod preferences_service;
 mod presence_stream;

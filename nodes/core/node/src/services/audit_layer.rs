@@ -5,7 +5,6 @@
 //! records.
 
 mod audit_trail_service;
-mod large_requests;
 mod request_summaries;
 
 use std::{
@@ -32,7 +31,7 @@ use tonic::{
 };
 use tower::{Layer, Service};
 
-use super::tenant_scope::TENANT_HEADER;
+use super::{large_requests, tenant_scope::TENANT_HEADER};
 use crate::{
     grpc_metadata::{FORWARDED_HEADER, FROM_NODE_HEADER},
     shard_router::{ShardRouter, audit_rejection_status},

@@ -23,7 +23,7 @@ use tonic::{Request, Response, Status, Streaming};
 use self::{
     backup_reader::VerifiedBackup, backup_writer::DirectoryBackup, restore::RestoreTargetCluster,
 };
-use super::grpc_errors::rejection_status;
+use super::{grpc_errors::rejection_status, large_requests};
 use crate::{audio_store::AudioStore, directory::Directory};
 
 /// The backup format version, which is the only one that is written or read.
@@ -99,7 +99,9 @@ impl backup_server::Backup for BackupService {
         let service = self.clone();
         // Run in a separate task, so that a client disconnect cannot leave the restore half done.
         let result = tokio::spawn(async move {
-            service.apply_backup(&header, backup, by, target.has_documents).await
+            let bytes = backup.bytes;
+            let applying = service.apply_backup(&header, backup, by, target.has_documents);
+            large_requests::run(bytes, Box::pin(applying)).await
         });
         result
             .await

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use tokio_stream::StreamExt as _;
 use tonic::Status;
 
-use super::FORMAT;
+use super::{FORMAT, large_requests};
 use crate::audio_transfer::STORED_BYTES_MAX;
 
 /// Maximum size in bytes of a backup that can be restored. The limit exists because the backup is
@@ -31,7 +31,7 @@ pub(super) struct VerifiedBackup {
     pub(super) statistics: BTreeMap<u32, Vec<Vec<u8>>>,
     pub(super) statistics_gaps: Vec<TimeSpan>,
     /// The total size of the buffered sections in bytes.
-    bytes: usize,
+    pub(super) bytes: usize,
 }
 
 #[derive(Debug)]
@@ -121,7 +121,8 @@ impl VerifiedBackup {
         audio_files: &mpsc::Sender<Vec<u8>>,
     ) -> Result<(), Status> {
         let Some((part, state)) = part else { return Ok(()) };
-        if state.len() as u64 != part.bytes || Sha256::digest(&state).as_slice() != part.sha256 {
+        let digest = large_requests::step(state.len(), || Sha256::digest(&state));
+        if state.len() as u64 != part.bytes || digest.as_slice() != part.sha256 {
             let what = match part.tenant {
                 _ if part.sound => "an audio file".to_owned(),
                 0 => "the configuration".to_owned(),
@@ -150,13 +151,14 @@ impl VerifiedBackup {
             return Err(invalid_backup("the backup file contains too many tenants"));
         } else {
             // Decode the state now, so that corruption is detected before anything is restored.
-            let tenant = acd::Tenant::restore(&state).map_err(|error| {
+            let decode = || acd::Tenant::restore(&state).map(|tenant| tenant.now());
+            let now_ms = large_requests::step(state.len(), decode).map_err(|error| {
                 Status::invalid_argument(format!(
                     "cannot restore tenant number {} from the backup: {error}",
                     part.tenant
                 ))
             })?;
-            self.tenants.push(TenantBackup { number: part.tenant, now_ms: tenant.now(), state });
+            self.tenants.push(TenantBackup { number: part.tenant, now_ms, state });
         }
         Ok(())
     }

@@ -15,6 +15,7 @@ use tonic::Status;
 
 use super::{
     ATTEMPTS_MAX, BackupChunkSender, BackupService, FORMAT, REQUEST_TIMEOUT, RETRY_INTERVAL,
+    large_requests,
 };
 use crate::{
     directory::{Directory, DirectorySnapshotWriter},
@@ -190,8 +191,8 @@ pub(super) async fn send_part(
     part: BackupPart,
     bytes: &[u8],
 ) -> Result<(), Status> {
-    let part =
-        BackupPart { bytes: bytes.len() as u64, sha256: Sha256::digest(bytes).to_vec(), ..part };
+    let sha256 = large_requests::step(bytes.len(), || Sha256::digest(bytes).to_vec());
+    let part = BackupPart { bytes: bytes.len() as u64, sha256, ..part };
     send(chunks, Kind::Part(part)).await?;
     for data in bytes.chunks(CHUNK_BYTES) {
         send(chunks, Kind::Data(data.to_vec())).await?;

@@ -1,4 +1,4 @@
-//! Keeps large requests, such as imports, from stalling the node's I/O thread.
+//! Keeps large requests, such as imports and backups, from stalling the node's I/O thread.
 //!
 //! That thread also carries Raft's messages and the gateways' commands, and answers keepalive pings.
 
