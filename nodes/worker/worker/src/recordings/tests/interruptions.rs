@@ -49,6 +49,8 @@ impl Run {
         if let Some(suspended) = self.suspended.take() {
             self.faults.resume.notify_one();
             suspended.jobs.finish_running().await;
+            // A worker that resumes may queue a job, for example if it finds a deletion marker.
+            self.tenant.wait(&self.worker, SECOND_MS).await;
         }
     }
 }
@@ -75,8 +77,6 @@ async fn interrupt(tenant: Tenant, step: usize, interruption: Interruption) -> b
     run.tenant.run(&reader, Operation::Delete(1)).await;
     run.phase(2 * HOUR_MS).await;
     run.resume().await;
-    // A worker that resumes only now finds the deletion marker, and may queue a job for it.
-    run.tenant.wait(&reader, SECOND_MS).await;
     run.tenant.assert_empty().await;
     run.faults.steps_taken() > step
 }
