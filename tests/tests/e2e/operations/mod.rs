@@ -2,6 +2,7 @@
 
 mod backup_restore;
 mod cli_commands;
+mod dev_cluster_startup;
 mod disaster_recovery;
 mod doctor;
 mod documentation_checks;

@@ -87,8 +87,9 @@ async fn serve(
     let mut restarts = control_socket::listen(dir)?;
     children.start_all()?;
     let (nodes, gateways) = (children.node_endpoints(), children.gateway_endpoints());
-    // The cluster survives the loss of a node only once all the other nodes are ready.
-    let probes = children.iter().filter(|child| matches!(child.role, "node" | "worker"));
+    // The cluster survives the loss of a node only once all the other nodes are ready. The desk
+    // must listen before its address is printed.
+    let probes = children.iter().filter(|child| matches!(child.role, "node" | "worker" | "desk"));
     let probes: Vec<_> = probes.map(|child| (child.id.clone(), child.http)).collect();
     let desk = children.iter().find_map(|child| child.web);
     let start = async {
