@@ -212,12 +212,9 @@ impl FaultTestRun {
     }
 
     /// Prints a timestamped progress line.
-    pub fn log(&self, queued_phone: &str) {
-        let _ = writeln!(
-            std::io::stderr(),
-            "{:7.1} s  {queued_phone}",
-            self.began.elapsed().as_secs_f64()
-        );
+    pub fn log(&self, message: &str) {
+        let _ =
+            writeln!(std::io::stderr(), "{:7.1} s  {message}", self.began.elapsed().as_secs_f64());
     }
 
     /// Checks that every queued caller is still connected and has the same queue position.
@@ -271,12 +268,19 @@ impl FaultTestRun {
         self.cluster.wait_until_healthy()?;
         let nodes = self.cluster.nodes();
         let mut records = BTreeMap::new();
-        wait_with_timeout("all nodes have the same number of records", DEFAULT_TIMEOUT, || {
+        // A record can still appear between two reads, for example when an alert resolves. The
+        // timeout must allow for another round of reads, which take longer after a longer run.
+        let timeout = DEFAULT_TIMEOUT + self.began.elapsed() / 10;
+        wait_with_timeout("all nodes have the same number of records", timeout, || {
             for id in &nodes {
                 records.insert(id.clone(), self.cluster.records_of(id).ok()?);
             }
             let lengths: BTreeSet<usize> = records.values().map(Vec::len).collect();
             (lengths.len() == 1).then_some(())
+        })
+        .with_context(|| {
+            let counts: Vec<_> = records.iter().map(|(id, all)| (id, all.len())).collect();
+            format!("the nodes have these numbers of records: {counts:?}")
         })?;
         let history = FaultRunHistory {
             outcomes: self.outcomes.clone(),
