@@ -73,6 +73,18 @@ impl IvrFlowChecker {
                 let digits = self.digits.entry(*call).or_default();
                 *digits = digits.replace(&revealed.reference, &revealed.digit);
             }
+            // The flow stops reading back secret digits that were lost, and asks for them again. A
+            // gateway whose lease has expired gets that instruction only when it attaches again.
+            Some(Kind::ResolveDigits(ResolveDigits {
+                call,
+                result: Some(resolve_digits::Result::Lost(_)),
+            })) => {
+                let has_masked_digits =
+                    |it: &LastIvrAnnouncement| it.parts.iter().any(|part| !part.is_ascii());
+                if self.announcements.get(call).is_some_and(has_masked_digits) {
+                    self.announcements.remove(call);
+                }
+            }
             Some(Kind::EndSpeech(end)) => {
                 let tracked = self.announcements.get_mut(&end.call).filter(|tracked| {
                     (tracked.number, tracked.owner_epoch) == (end.number, end.tenure)
@@ -145,7 +157,10 @@ impl IvrFlowChecker {
                 ensure_invariant!(
                     heard,
                     PromptPlayback,
-                    "the IVR flow of call {call:x} continued before the prompts {parts:?} had finished"
+                    "the IVR flow of call {call:x} continued before the prompts {parts:?} had finished: \
+                     the command {:?} caused the instruction {:?}",
+                    step.kind,
+                    order.want
                 );
             }
             let Some(announcement) = announcement else { continue };

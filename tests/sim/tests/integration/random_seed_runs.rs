@@ -92,7 +92,7 @@ fn a_fault_that_cannot_happen_fails_the_run() {
 /// Runs the random seeds that have exposed bugs in longer simulation runs.
 #[test]
 fn regression_seeds_pass() {
-    for seed in [64, 201, 231, 252, 345, 406, 523] {
+    for seed in [64, 111, 201, 231, 252, 345, 406, 523] {
         sim::run(&SimulationScenario::generate(seed, SimulationLength::Short), None)
             .unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
     }
