@@ -11,7 +11,9 @@ use std::{
     time::Duration,
 };
 
-use cluster::replica_placement::{ObservedClusterState, PlacementLimits, PlacementStep, plan};
+use cluster::replica_placement::{
+    DesiredNodeState, ObservedClusterState, PlacementLimits, PlacementStep, plan,
+};
 use futures::future::join_all;
 use proto::v1::{
     ChangeMembers, CreateShard, DropReplica, NodeDescription, OpenReplica, ReplicaChangeRequest,
@@ -123,12 +125,12 @@ pub(crate) struct PlacementScheduler {
 }
 
 /// Logs each node that has gone down or come back between two polls. A node that is missing from
-/// `before` counts as having been up.
+/// `before` counts as having been up. A removed or replaced node is expected to be down.
 fn log_availability(before: &ObservedClusterState, now: &ObservedClusterState) {
     for (number, node) in &now.nodes {
         let id = crate::cluster_members::node_id(*number);
         match (before.nodes.get(number).is_none_or(|node| node.up), node.up) {
-            (true, false) => {
+            (true, false) if node.desired_state != DesiredNodeState::Leave => {
                 tracing::warn!(node = id, "the node is down: it does not answer health checks")
             }
             (false, true) => tracing::info!(node = id, "the node is up"),
