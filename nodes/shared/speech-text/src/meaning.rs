@@ -39,6 +39,9 @@ const NARROW_INTENTS_SCORE: f32 = 0.5;
 const BROAD_INTENTS_SCORE: f32 = 0.42;
 /// The threshold for keywords and for broad intents is this multiple of the background sentences' raw score.
 const BACKGROUND_FACTOR: f32 = 1.25;
+/// Among many keywords, one resembles almost any background sentence. Without this limit, adding
+/// keywords would raise the threshold and reject requests that a smaller menu understands.
+const KEYWORD_THRESHOLD_MAX: f32 = 0.25;
 const CONFIRM_MIN: f32 = 0.1;
 /// A menu whose own phrases score low is wrong more often, so it routes only from a higher raw
 /// score: `ROUTE_BASE - ROUTE_WEIGHT * covered`, up to `ROUTE_CAUTION_MAX`.
@@ -255,11 +258,14 @@ fn derive_thresholds(classes: &[Class], kernels: &Matrix, inverse: &Matrix) -> O
             |it: &Class| raw_score(-it.weights[row] / inverse.row(row)[row], closest(row, it));
         intents().map(score).fold(0.0, f32::max)
     });
-    let for_sparse_menu =
+    let mut for_sparse_menu =
         median(background.collect()).map_or(for_sentences, |it| BACKGROUND_FACTOR * it);
     let phrases = || intents().flat_map(|intent| &intent.phrases);
     let keyword_share =
         phrases().filter(|it| is_keyword(it)).count() as f32 / phrases().count() as f32;
+    if keyword_share > 0.5 {
+        for_sparse_menu = for_sparse_menu.min(KEYWORD_THRESHOLD_MAX);
+    }
     let breadth = (NARROW_INTENTS_SCORE - covered) / (NARROW_INTENTS_SCORE - BROAD_INTENTS_SCORE);
     let sparseness = breadth.max(2.0 * keyword_share - 1.0).clamp(0.0, 1.0);
 

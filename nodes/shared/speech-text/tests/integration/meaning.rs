@@ -180,6 +180,18 @@ fn keyword_menu_offers_an_intent_for_a_long_sentence_in_other_words() {
 }
 
 #[test]
+fn keywords_that_resemble_small_talk_do_not_stop_the_offers_of_other_intents() {
+    let many = "anybody morning moment question help calling information talking number garden \
+                films dinner snow football kitchen";
+    let many: Vec<_> = many.split(' ').collect();
+    let mut menu = keywords();
+    menu.intents.extend(grammar("en", &[("shop", &many)]).intents);
+    for model in [PLAIN, COMPRESSED] {
+        model.check(&menu, "billing? LowScore: you took too much money");
+    }
+}
+
+#[test]
 fn out_of_scope_examples_reject_similar_requests() {
     let mut menu = sentences();
     let request = "I want to join, new account, new contract";
