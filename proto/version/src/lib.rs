@@ -306,6 +306,8 @@ features! {
     CalibratedWaits = 15,
     /// The history database has forecasts and shifts, from which adherence is computed.
     Planning = 15,
+    /// After a gateway failover, an in-queue flow does not wait for the end of a queue announcement.
+    InQueueFlowFailover = 15,
 }
 
 impl Feature {

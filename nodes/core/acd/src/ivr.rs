@@ -61,6 +61,7 @@ use dtmf_failover::{discards_digit, interrupt_input};
 use dtmf_input::{end_entry, handle_question_digit, input_timed_out};
 use flow_steps::{INSTANT_JUMPS_MAX, execute_flow_action, execute_step, take_fallback};
 use http_lookups::lookup_failed;
+use prompt_playback::replays_flow_prompt;
 use secret_dtmf_input::{is_handling_secret, repeat_lost_question, waits_for_matches};
 use speech_input::{recognition_timed_out, start_listening};
 use type_ahead::{ignores_key, note_question_heard};
@@ -186,7 +187,7 @@ pub(crate) fn resume_flow_after_handover(cx: &mut Context<impl IvrHooks>, key: C
         .execution
         .as_deref()
         .is_some_and(|execution| execution.stage == IvrStepStage::AwaitingMatches);
-    let playing = !cx.calls[key].announcement.parts.is_empty() && !awaits_matches;
+    let playing = replays_flow_prompt(cx, key) && !awaits_matches;
     if playing
         && cx.calls.is_in_flow(key)
         && cx.calls.execution_mut(key).typed.is_empty()

@@ -8,7 +8,7 @@ use cluster_version::Feature;
 use core_types::v1::flow_step::Kind as ActionKind;
 use core_types::v1::{Question, SpeechPart};
 
-use super::prompt_playback::play_speech;
+use super::prompt_playback::{play_speech, replays_flow_prompt};
 use super::speech_input::ask_for_speech;
 use super::{IvrHooks, await_stage, flow_of};
 use crate::call_store::{CallStore, IvrStepStage};
@@ -45,7 +45,7 @@ pub(super) fn interrupt_input(cx: &mut Context<impl IvrHooks>, key: CallKey) {
     let Some(ActionKind::Ask(question)) = step else { return };
     // Restart the IVR prompt only if it has finished. If it was still playing, the new gateway
     // replays it anyway, but speech recognition needs a new number.
-    if cx.calls[key].announcement.parts.is_empty() {
+    if !replays_flow_prompt(cx, key) {
         repeat_question(cx, key, question);
     } else if cx.calls[key].speech().is_some() {
         ask_for_speech(cx, key, question);

@@ -1,5 +1,6 @@
 //! Plays prompts and text-to-speech values in IVR flows, and selects their language.
 
+use cluster_version::Feature;
 use core_types::v1::flow_step::Kind as ActionKind;
 use core_types::v1::{Speech, SpeechPart};
 
@@ -47,6 +48,14 @@ pub(crate) fn current_flow_prompt(cx: &Context<impl HasIvr>, key: CallKey) -> Op
         Some(ActionKind::Ask(question)) => question_parts(cx, key, question),
         _ => Vec::new(),
     })
+}
+
+/// Returns true if a gateway that takes over the call replays a prompt of the flow and reports its
+/// end. A gateway replays a queue announcement too, but reports nothing.
+pub(super) fn replays_flow_prompt(cx: &Context, key: CallKey) -> bool {
+    let announcement = &cx.calls[key].announcement;
+    !announcement.parts.is_empty()
+        && (announcement.tell || !Feature::InQueueFlowFailover.is_enabled(cx.cluster_version))
 }
 
 /// Converts prompts and variables to announcement parts.
