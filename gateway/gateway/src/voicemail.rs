@@ -103,7 +103,7 @@ impl VoicemailRecorder {
             let tenant = request.tenant;
             let end = match permit {
                 Ok(_held_until_stored) => recorder.record_and_upload(request).await,
-                Err(_) => EndRecording { why: RecordingEnd::Failed.into(), ..request.end_template },
+                Err(_) => refuse_recording(request).await,
             };
             recorder.router.send(worker, SipWorkerMessage::RecordingEnded { tenant, end });
         });
@@ -295,6 +295,14 @@ impl VoicemailAudioBuffer {
     }
 }
 
+/// Fails a recording once its greeting has ended. The shard would reject an earlier report, and the
+/// caller would speak without being recorded.
+async fn refuse_recording(mut request: VoicemailRecordingRequest) -> EndRecording {
+    tracing::warn!(limit = RECORDINGS_MAX, "cannot record a voicemail: too many are in progress");
+    while request.chunks.recv().await.is_some_and(|chunk| !chunk.is_empty()) {}
+    EndRecording { why: RecordingEnd::Failed.into(), ..request.end_template }
+}
+
 /// Buffers audio until the recording ends, and returns the reason for the end.
 async fn capture(
     mut chunks: mpsc::Receiver<Vec<i16>>,
@@ -392,6 +400,7 @@ fn upload_stream(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::caller_name_tts::CallerNameTts;
 
     /// Runs a voicemail recording with `input` as the caller's audio. Returns why the recording
     /// ended, the uploaded bytes, and the number of samples left after trimming silence.
@@ -417,6 +426,46 @@ mod tests {
             sent.iter().flat_map(|chunk| chunk.samples.clone()).collect(),
             last.kept - last.skipped,
         )
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn no_recording_ends_during_its_greeting_even_above_the_limit() {
+        let (media, _events) = media::MediaPlane::start(media::MediaConfig::default())
+            .expect("the media plane starts");
+        let nodes = crate::grpc_channels::node_channels(mtls::ClusterTls::off());
+        let names = CallerNameTts::new(media.clone(), &[], Arc::default(), nodes.clone());
+        let (router, mut inboxes) = SipWorkerRouter::new(1, 1);
+        let prompts = PromptResolver::new(media, names);
+        let recorder = VoicemailRecorder::new(&[], Arc::default(), nodes, router, prompts);
+        let start = |_| {
+            let (caller, chunks) = mpsc::channel(AUDIO_QUEUE_MAX);
+            let request = VoicemailRecordingRequest {
+                tenant: 1,
+                end_template: EndRecording::default(),
+                seconds_max: 180,
+                silence_seconds: 5,
+                chunks,
+            };
+            recorder.record(0, request);
+            caller
+        };
+        let callers: Vec<_> = (0..=RECORDINGS_MAX).map(start).collect();
+        let mut next_end =
+            async || match timeout(Duration::from_secs(60), inboxes[0].internal.recv()).await {
+                Ok(Some(SipWorkerMessage::RecordingEnded { end, .. })) => Some(end.why()),
+                _ => None,
+            };
+        assert_eq!(next_end().await, None);
+
+        // The first audio can arrive before the SIP worker has reported the end of the greeting.
+        callers[RECORDINGS_MAX].try_send(vec![2_000; 160]).expect("the recorder listens");
+        assert_eq!(next_end().await, None);
+
+        for (caller, reason) in [(RECORDINGS_MAX, RecordingEnd::Failed), (0, RecordingEnd::Silence)]
+        {
+            callers[caller].try_send(Vec::new()).expect("the recorder listens");
+            assert_eq!(next_end().await, Some(reason));
+        }
     }
 
     #[tokio::test(start_paused = true)]
