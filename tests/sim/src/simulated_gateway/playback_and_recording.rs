@@ -209,9 +209,12 @@ impl SimulatedGateway {
         }
     }
 
-    /// Ends the recording because the caller has stopped speaking.
+    /// Ends the recording because the caller has stopped speaking. As in a real gateway, silence
+    /// during the greeting does not count.
     pub(crate) fn detect_silence(&mut self, key: CallLegKey) {
-        self.end_recording(key, RecordingEnd::Silence);
+        if self.audio.recordings.get(&key).is_some_and(|recording| recording.since_us.is_some()) {
+            self.end_recording(key, RecordingEnd::Silence);
+        }
     }
 
     fn end_recording(&mut self, key: CallLegKey, reason: RecordingEnd) {
