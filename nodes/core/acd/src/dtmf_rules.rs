@@ -238,7 +238,8 @@ pub(crate) fn is_placeholder(character: char) -> bool {
     position(character).is_some()
 }
 
-pub(crate) fn has_placeholders(text: &str) -> bool {
+/// Returns true if `text` contains a placeholder for a secret DTMF digit.
+pub fn has_placeholders(text: &str) -> bool {
     !text.is_ascii() && text.chars().any(is_placeholder)
 }
 

@@ -124,6 +124,7 @@ pub use config_document::{
     order_of, ranks_individual_agents,
 };
 pub use dtmf_masking::SecretDtmfStore;
+pub use dtmf_rules::has_placeholders;
 pub use ivr::question_grammar;
 pub use snapshot_encoding::TenantRestoreError;
 pub use state_machine_output::{

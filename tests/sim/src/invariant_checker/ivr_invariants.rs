@@ -79,8 +79,9 @@ impl IvrFlowChecker {
                 call,
                 result: Some(resolve_digits::Result::Lost(_)),
             })) => {
-                let has_masked_digits =
-                    |it: &LastIvrAnnouncement| it.parts.iter().any(|part| !part.is_ascii());
+                let has_masked_digits = |it: &LastIvrAnnouncement| {
+                    it.parts.iter().any(|part| acd::has_placeholders(part))
+                };
                 if self.announcements.get(call).is_some_and(has_masked_digits) {
                     self.announcements.remove(call);
                 }
