@@ -29,8 +29,35 @@ pub struct FaultRunHistory {
     pub queued_callers: Vec<String>,
     /// The CDRs and events stored on each node, by node ID.
     pub records: BTreeMap<String, Vec<Value>>,
+    /// The nodes whose disk was filled, which may have pruned their oldest records.
+    pub filled_nodes: BTreeSet<String>,
     /// The timed reads and writes to check for linearizability.
     pub operations: Vec<LinearizabilityOperation>,
+}
+
+impl FaultRunHistory {
+    /// Returns how many of its oldest records a node has pruned because its disk space was low.
+    pub(super) fn pruned_records(&self, id: &str) -> usize {
+        self.pruned_in_shard(id, true) + self.pruned_in_shard(id, false)
+    }
+
+    fn pruned_in_shard(&self, id: &str, of_directory: bool) -> usize {
+        let records = self.records.get(id).filter(|_| self.filled_nodes.contains(id));
+        let oldest = records.and_then(|records| records_of_shard(records, of_directory).next());
+        let Some(oldest) = oldest.map(without_local_fields) else { return 0 };
+        records_of_shard(self.longest_records(), of_directory)
+            .position(|record| without_local_fields(record) == oldest)
+            .unwrap_or_default()
+    }
+
+    fn longest_records(&self) -> &[Value] {
+        self.records.values().max_by_key(|records| records.len()).map_or(&[], Vec::as_slice)
+    }
+}
+
+/// Selects the records of the directory or those of the tenant's shard.
+fn records_of_shard(records: &[Value], of_directory: bool) -> impl Iterator<Item = &Value> {
+    records.iter().filter(move |record| (record["type"] == "audit") == of_directory)
 }
 
 /// Checks all invariants. Returns a one-line summary, or an error that lists the violations.
@@ -52,13 +79,14 @@ pub fn check_history(history: &FaultRunHistory) -> anyhow::Result<String> {
         history.outcomes.values().filter(|history| outcome(history)).count()
     };
     Ok(format!(
-        "history check passed: {} callers ({} served, {} rejected), {} queued callers, {} records on {} nodes, {} register operations ({} with unknown outcome)",
+        "history check passed: {} callers ({} served, {} rejected), {} queued callers, {} records on {} nodes ({} pruned on a full disk), {} register operations ({} with unknown outcome)",
         history.outcomes.len(),
         count(|outcome| *outcome == CallerOutcome::Done),
         count(|outcome| matches!(outcome, CallerOutcome::Refused(_))),
         history.queued_callers.len(),
         records.len(),
         history.records.len(),
+        history.filled_nodes.iter().map(|id| history.pruned_records(id)).sum::<usize>(),
         history.operations.len(),
         history
             .operations
@@ -78,18 +106,15 @@ fn check_records_match<'a>(
     history: &'a FaultRunHistory,
     violations: &mut Vec<String>,
 ) -> anyhow::Result<&'a [Value]> {
-    let longest = history.records.values().max_by_key(|records| records.len());
-    let Some(longest) = longest.filter(|records| !records.is_empty()) else {
-        bail!("no node stored any CDRs or events")
-    };
+    let longest = history.longest_records();
+    ensure!(!longest.is_empty(), "no node stored any CDRs or events");
     for of_directory in [true, false] {
         let theirs = |records: &[Value]| {
-            let of_shard =
-                records.iter().filter(|record| (record["type"] == "audit") == of_directory);
-            of_shard.map(without_local_fields).collect::<Vec<_>>()
+            records_of_shard(records, of_directory).map(without_local_fields).collect::<Vec<_>>()
         };
         let all = theirs(longest);
         for (id, records) in &history.records {
+            let all = &all[history.pruned_in_shard(id, of_directory)..];
             let records = theirs(records);
             if records.len() != all.len() {
                 violations.push(format!(
@@ -310,6 +335,23 @@ mod tests {
     #[test]
     fn valid_history_passes() {
         assert!(check_history(&valid_history()).is_ok());
+    }
+
+    #[test]
+    fn node_with_a_full_disk_may_lack_only_its_oldest_records() {
+        for (id, missing, is_valid) in [
+            ("n2", 0..5, true),
+            ("n1", 0..5, false),
+            ("n2", 1..5, false),
+            ("n2", 15..20, false),
+            ("n2", 0..20, false),
+        ] {
+            let violations = violations_after(|history| {
+                history.filled_nodes.insert("n2".to_owned());
+                history.records.get_mut(id).expect("the node exists").drain(missing.clone());
+            });
+            assert_eq!(violations.is_empty(), is_valid, "{id} lacks {missing:?}: {violations}");
+        }
     }
 
     /// Corrupts a valid history in several ways to show that the checker detects each violation.

@@ -76,6 +76,8 @@ pub struct FaultTestRun {
     waiting: Vec<String>,
     /// The outcome of each call placed by a SIPp process that has finished, by caller ID.
     outcomes: BTreeMap<String, CallerOutcome>,
+    /// The nodes whose disk has been filled.
+    pub(super) filled_nodes: BTreeSet<String>,
     last_port: u16,
     began: Instant,
     evidence: Vec<(String, FaultEvidence)>,
@@ -114,6 +116,7 @@ impl FaultTestRun {
             outcomes: BTreeMap::new(),
             last_port: CALLERS_PORT,
             began: Instant::now(),
+            filled_nodes: BTreeSet::new(),
             evidence: Vec::new(),
         };
         let begun = test_run.start_load();
@@ -267,28 +270,32 @@ impl FaultTestRun {
         self.serve_queue()?;
         self.cluster.wait_until_healthy()?;
         let nodes = self.cluster.nodes();
-        let mut records = BTreeMap::new();
+        let mut history = FaultRunHistory {
+            outcomes: self.outcomes.clone(),
+            answer_counts: self.agents.answer_counts(),
+            queued_callers: self.waiting.clone(),
+            records: BTreeMap::new(),
+            filled_nodes: self.filled_nodes.clone(),
+            operations,
+        };
         // A record can still appear between two reads, for example when an alert resolves. The
         // timeout must allow for another round of reads, which take longer after a longer run.
         let timeout = DEFAULT_TIMEOUT + self.began.elapsed() / 10;
         wait_with_timeout("all nodes have the same number of records", timeout, || {
             for id in &nodes {
-                records.insert(id.clone(), self.cluster.records_of(id).ok()?);
+                history.records.insert(id.clone(), self.cluster.records_of(id).ok()?);
             }
-            let lengths: BTreeSet<usize> = records.values().map(Vec::len).collect();
+            let lengths: BTreeSet<usize> = history
+                .records
+                .iter()
+                .map(|(id, all)| all.len() + history.pruned_records(id))
+                .collect();
             (lengths.len() == 1).then_some(())
         })
         .with_context(|| {
-            let counts: Vec<_> = records.iter().map(|(id, all)| (id, all.len())).collect();
+            let counts: Vec<_> = history.records.iter().map(|(id, all)| (id, all.len())).collect();
             format!("the nodes have these numbers of records: {counts:?}")
         })?;
-        let history = FaultRunHistory {
-            outcomes: self.outcomes.clone(),
-            answer_counts: self.agents.answer_counts(),
-            queued_callers: self.waiting.clone(),
-            records,
-            operations,
-        };
         let summary = check_history(&history)?;
         self.log(&summary);
         let compared = self.cluster.compare_disks()?;

@@ -25,6 +25,7 @@ const FIU: &str = "/usr/lib/fiu/fiu_run_preload.so:/usr/lib/fiu/fiu_posix_preloa
 /// must exit with a clear error while the others continue.
 pub fn disk_full(test_run: &mut FaultTestRun) -> anyhow::Result<FaultEvidence> {
     let id = test_run.cluster.nodes().pop().context("the cluster has no nodes")?;
+    test_run.filled_nodes.insert(id.clone());
     let ballast = test_run.cluster.machine(&id)?.dir.join("ballast");
     let mut file = fs::File::create(&ballast)?;
     fill_disk(&mut file);
