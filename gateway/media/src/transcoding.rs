@@ -225,12 +225,13 @@ impl Upsampler {
             self.history[15] = i32::from(*sample);
             let (before, after) = self.history.split_at(8);
             let pairs = before.iter().rev().zip(after);
-            let interpolated: i32 = pairs
+            // With full-scale audio, each product fits into 32 bits, but their sum may not.
+            let interpolated: i64 = pairs
                 .zip(INTERPOLATION_TAPS)
-                .map(|((left, right), weight)| (left + right) * weight)
+                .map(|((left, right), weight)| i64::from((left + right) * weight))
                 .sum();
-            let clamp = |value: i32| value.clamp(i16::MIN.into(), i16::MAX.into()) as i16;
-            out.extend([clamp(before[7]), clamp(interpolated >> 15)]);
+            let clamp = |value: i64| value.clamp(i16::MIN.into(), i16::MAX.into()) as i16;
+            out.extend([clamp(before[7].into()), clamp(interpolated >> 15)]);
         }
     }
 }
@@ -347,8 +348,18 @@ mod tests {
         // Check that upsampling added no image of the 1,700 Hz tone at 6,300 Hz. The frequency is
         // halved here because `amplitude` assumes 8 kHz audio and this audio is 16 kHz.
         assert!(tone_detection::amplitude(&wide[8_000..], 6_300.0 / 2.0) < 25.0);
-        let mut loud = Vec::new();
-        upsampler.upsample(&[i16::MIN, i16::MAX].repeat(100), &mut loud);
+    }
+
+    #[test]
+    fn upsampling_clips_the_loudest_possible_audio() {
+        // The filter's output is largest if each sample has the sign of its coefficient.
+        for (peak, opposite) in [(i16::MAX, i16::MIN), (i16::MIN, i16::MAX)] {
+            let after = INTERPOLATION_TAPS.map(|weight| if weight > 0 { peak } else { opposite });
+            let samples: Vec<i16> = after.into_iter().rev().chain(after).collect();
+            let mut wide = Vec::new();
+            Upsampler::default().upsample(&samples, &mut wide);
+            assert_eq!(wide.last(), Some(&peak));
+        }
     }
 
     #[test]
