@@ -1,5 +1,8 @@
 //! Generates the gRPC services from the `.proto` files. The messages are in the `api_types` crate.
 
+#[path = "codegen/services.rs"]
+mod services;
+
 use std::error::Error;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -47,7 +50,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         "doctor",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
-    tonic_prost_build::configure()
+    prost_build::Config::new()
+        .service_generator(Box::<services::SharedCodeGenerator>::default())
         .extern_path(".cordboard.v1", "::api_types::v1")
         .compile_fds(protox::compile(files, ["."])?)?;
     Ok(())

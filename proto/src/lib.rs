@@ -6,7 +6,11 @@
 //! Some types have two names: the one in the `.proto` file, such as `Kept`, and a standard one,
 //! such as [`v1::CallVariable`]. Both keep working. `cordboard/v1/standard-names.txt` lists them.
 
+#[doc(hidden)]
+pub mod codec;
 pub mod rest_metadata;
+#[doc(hidden)]
+pub mod unary;
 
 pub use api_types::{
     DESCRIPTORS, INTER_DIGIT_TIMEOUT_MS, MEDIA_CONNECT_TIMEOUT_MS, REFUSAL_RETENTION_MS,

@@ -5,6 +5,9 @@
 //! The baseline describes the last release's protocol. After a release, regenerate it with
 //! `UPDATE_BASELINE=1`, which also rejects incompatible changes.
 
+#[path = "compatible/unary_rpcs.rs"]
+mod unary_rpcs;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;

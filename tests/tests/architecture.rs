@@ -15,8 +15,12 @@ use std::{
 use anyhow::{Context as _, ensure};
 use toml::{Table, Value};
 
+/// Every package may use these attributes, which add no behaviour.
+const ASYNC_MACROS: &str = "async-macros";
+
 /// The workspace packages that each package may depend on, including in its tests.
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
+    (ASYNC_MACROS, &[]),
     ("cluster-version", &[]),
     ("core-types", &["cluster-version"]),
     ("api-types", &["core-types"]),
@@ -179,6 +183,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "tests",
         &[
+            "cluster-version",
             "history-db",
             "config",
             "proto",
@@ -291,7 +296,7 @@ fn packages_use_only_allowed_dependencies() -> anyhow::Result<()> {
             .context("the package is missing from ALLOWED_DEPENDENCIES")?;
         for used in package.all_dependencies().iter().filter(|name| local.contains(name.as_str())) {
             ensure!(
-                allowed.contains(&used.as_str()),
+                used == ASYNC_MACROS || allowed.contains(&used.as_str()),
                 "{} must not depend on {used}; see ALLOWED_DEPENDENCIES",
                 package.name
             );

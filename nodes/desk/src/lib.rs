@@ -123,7 +123,15 @@ pub fn metrics_sample() -> String {
 ///
 /// # Errors
 /// Fails if an address is in use, a certificate cannot be loaded or the TURN settings are invalid.
-pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
+pub async fn run(config: DeskConfig, stop: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
+    run_until(config, Box::pin(stop)).await
+}
+
+#[async_macros::boxed]
+async fn run_until(
+    config: DeskConfig,
+    stop: futures::future::BoxFuture<'_, ()>,
+) -> anyhow::Result<()> {
     let tls = ReloadingTlsAcceptor::load(&config)?;
     let origins = OriginPolicy::from_config(&config, tls.is_some())?;
     let descriptors = ProtoDescriptors::new()?;

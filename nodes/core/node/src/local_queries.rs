@@ -85,6 +85,15 @@ pub struct LocalReplicaQueries {
     version: Arc<str>,
 }
 
+/// A read whose result has no static type, so that all reads share the code that passes them to an
+/// actor and back.
+type UntypedRead = Box<dyn FnOnce(&ShardCore) -> UntypedResult + Send>;
+type UntypedResult = Box<dyn std::any::Any + Send>;
+
+fn restore_type<T: 'static>(result: UntypedResult) -> T {
+    *result.downcast().expect("the result is that of the caller's own read")
+}
+
 impl LocalReplicaQueries {
     /// Creates the object that answers queries from this node's shard replicas and stored CDRs.
     /// `own_node` is this node's number.
@@ -173,6 +182,11 @@ impl LocalReplicaQueries {
         shard: u32,
         read: impl FnOnce(&ShardCore) -> T + Send + 'static,
     ) -> Option<T> {
+        let read: UntypedRead = Box::new(move |core| Box::new(read(core)));
+        self.read_local_untyped(shard, read).await.map(restore_type)
+    }
+
+    async fn read_local_untyped(&self, shard: u32, read: UntypedRead) -> Option<UntypedResult> {
         let (answer, receiver) = oneshot::channel();
         // Send the read to the shard actor with `try_send`, so that frequent reads cannot overfill
         // its mailbox. If the requester has stopped waiting, the result is dropped.
@@ -318,6 +332,15 @@ impl LocalReplicaQueries {
         shard: u32,
         read: impl FnOnce(&ShardCore) -> T + Send + 'static,
     ) -> Result<T, NotLeader> {
+        let read: UntypedRead = Box::new(move |core| Box::new(read(core)));
+        self.read_as_leader_untyped(shard, read).await.map(restore_type)
+    }
+
+    async fn read_as_leader_untyped(
+        &self,
+        shard: u32,
+        read: UntypedRead,
+    ) -> Result<UntypedResult, NotLeader> {
         let owner = self.owners.of(shard).ok_or_else(NotLeader::default)?;
         let (answer, receiver) = oneshot::channel();
         let callback =

@@ -160,7 +160,7 @@ impl TaskDispatcher {
     ) -> impl Future<Output = Result<T::Output, WorkerTaskError>> {
         // A task is large, so it stays out of the caller's future.
         let (task, properties) = request.into().into_parts();
-        let running = Box::pin(self.dispatch(task, properties));
+        let running = self.dispatch(task, properties);
         async move { T::decode(running.await?).ok_or(WorkerTaskError::InvalidResult) }
     }
 
@@ -178,6 +178,7 @@ impl TaskDispatcher {
     }
 
     /// Runs a task whose type only the caller knows.
+    #[async_macros::boxed]
     pub(crate) async fn dispatch(
         &self,
         task: Task,

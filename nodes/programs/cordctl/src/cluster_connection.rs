@@ -1,6 +1,8 @@
 //! Connects to the cluster and sends gRPC requests, failing over to the next node until one
 //! responds.
 
+mod node_attempts;
+
 use std::{
     env, fs,
     hash::{BuildHasher as _, RandomState},
@@ -13,11 +15,12 @@ use proto::v1::{GetStatusRequest, admin_client::AdminClient};
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 use tonic::{
-    Code, Request, Response, Status,
+    Code, Extensions, Request, Response, Status,
     metadata::AsciiMetadataValue,
     transport::{Channel, Endpoint},
 };
 
+use self::node_attempts::NodeAttempts;
 use crate::{
     cli_error::CliError, connection_options::ConnectionOptions, grpc_clients::GrpcClient,
     output_rendering::TenantScope, terminal_text::sanitize_lines,
@@ -295,50 +298,21 @@ impl ClusterConnection {
         C: GrpcClient,
         F: AsyncFn(&mut C, Request<Q>) -> Result<Response<R>, Status>,
     {
-        let deadline = Instant::now() + self.timeout;
-        let (mut tried, mut answered, mut full) = (Vec::new(), false, None);
-        let count = self.nodes.len();
-        for index in 0..count {
-            let share = deadline.saturating_duration_since(Instant::now())
-                / u32::try_from(count - index).unwrap_or(1);
-            let node = &self.nodes[index];
-            let mut client = C::connect(node.channel.clone());
-            let mut request = Request::new(message.clone());
-            if let Some(tenant) = &self.tenant {
-                request.metadata_mut().insert(TENANT_METADATA_KEY, tenant.clone());
-            }
-            if mode == RequestTimeoutMode::Unary {
-                request.set_timeout(share);
-            }
-            let time_limit =
-                if mode == RequestTimeoutMode::LongRunning { Duration::MAX } else { share };
-            let result = timeout(time_limit, Box::pin(rpc(&mut client, request))).await;
-            let address = &node.address;
-            match result {
+        // This function is compiled for each of hundreds of requests, so it does as little as it can.
+        let mut attempts = NodeAttempts::new(self, what, mode);
+        loop {
+            let (channel, metadata) = attempts.start()?;
+            let mut client = C::connect(channel);
+            let request = Request::from_parts(metadata, Extensions::new(), message.clone());
+            match timeout(attempts.time_limit, Box::pin(rpc(&mut client, request))).await {
                 Ok(Ok(response)) => {
-                    self.nodes.rotate_left(index);
+                    attempts.succeed();
                     return Ok(response.into_inner());
                 }
-                Ok(Err(status)) if is_retryable(status.code()) => {
-                    answered |= is_from_node(&status);
-                    tried.push(format!("  {address}: {}", root_cause(&status)));
-                }
-                Ok(Err(status))
-                    if mode == RequestTimeoutMode::LimitedStream
-                        && status.code() == Code::ResourceExhausted =>
-                {
-                    full = Some(CliError::from_status(what, address, &status));
-                }
-                Ok(Err(status)) => return Err(CliError::from_status(what, address, &status)),
-                Err(_) => {
-                    tried.push(format!(
-                        "  {address}: the node gave no response within {:.1} s",
-                        share.as_secs_f64()
-                    ));
-                }
+                Ok(Err(status)) => attempts.fail(&status)?,
+                Err(_) => attempts.time_out(),
             }
         }
-        Err(full.unwrap_or(CliError::Unreachable { what: what.to_owned(), tried, answered }))
     }
 }
 

@@ -65,6 +65,7 @@ type Failure = crate::error::Failure<Cause>;
 
 impl Database {
     /// Runs a request that a node has authorized, or a round of leasing.
+    #[async_macros::boxed]
     pub async fn run_campaign_task(&self, task: &CampaignTask) -> Result<CampaignResult, Error> {
         match Box::pin(run(self, task)).await {
             Ok(result) => Ok(result),

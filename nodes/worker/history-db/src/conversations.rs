@@ -59,6 +59,7 @@ impl MessageStore {
     }
 
     /// Runs a task that a node has authorized.
+    #[async_macros::boxed]
     pub async fn run(&self, task: ConversationTask) -> Result<ConversationResult, Error> {
         let ConversationTask { tenant, subscriptions, visibility, operation } = task;
         let Some(operation) = operation else {

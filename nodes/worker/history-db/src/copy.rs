@@ -24,6 +24,7 @@ const SWITCH_RETRY_DELAY: Duration = Duration::from_secs(2);
 impl Database {
     /// Starts copying this SQLite database to an empty PostgreSQL database, and returns the progress.
     /// If a copy to that database is running, it returns the progress of that one.
+    #[async_macros::boxed]
     pub async fn start_copy(&self, url: &str) -> Result<DatabaseCopy, Error> {
         let refused = |reason: &str| Error::InvalidRequest(reason.to_owned());
         let unusable =

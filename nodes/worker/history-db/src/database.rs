@@ -110,6 +110,7 @@ impl Database {
 
     /// Returns true if the schema has the tables of cluster version 15. It migrates the schema first
     /// if the cluster version allows that.
+    #[async_macros::boxed]
     pub async fn has_journal_tables(&self) -> Result<bool, Error> {
         let version = migrations::check_version(&mut *self.status_reader.get().await?).await?;
         if version >= self.schema_wanted.load(Ordering::Relaxed) {
@@ -130,6 +131,7 @@ impl Database {
 
     /// Returns the random ID that the database was given when it was created. Each call reads the
     /// database and checks its schema version, so it also serves as a health check.
+    #[async_macros::boxed]
     pub async fn id(&self) -> Result<String, Error> {
         let mut connection = self.status_reader.get().await?;
         migrations::check_version(&mut connection).await?;
@@ -146,6 +148,7 @@ impl Database {
 
     /// Commits a write that changes no value. Unlike [`Self::id`], it fails without the permission to
     /// write. It never migrates the schema.
+    #[async_macros::boxed]
     pub async fn check_write(&self) -> Result<(), Error> {
         let mut tx = Transaction::begin(self.writer().await?).await?;
         let sql = "UPDATE cordboard_migrations SET version = version WHERE version = 1";
@@ -154,6 +157,7 @@ impl Database {
     }
 
     /// Runs a SELECT statement on a read connection, and returns its rows without decoding them.
+    #[async_macros::boxed]
     pub async fn query(&self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
         Ok(self.result_set(sql, params).await?.rows)
     }
@@ -211,6 +215,7 @@ impl Database {
 
     /// Starts a transaction on a write connection. SQLite has only one, so a task must not start a
     /// second transaction before its first has ended.
+    #[async_macros::boxed]
     pub async fn begin(&self) -> Result<Transaction, Error> {
         let tx = Transaction::begin(self.writer().await?).await?;
         if tx.schema_version() >= self.schema_wanted.load(Ordering::Relaxed) {

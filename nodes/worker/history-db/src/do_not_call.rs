@@ -69,6 +69,7 @@ sql_row! {
 
 /// Adds entries, and returns how many were new. A number that is already listed keeps its entry.
 /// The other numbers of each contact that has opted out are listed too, but not counted.
+#[async_macros::boxed]
 pub async fn add(
     tx: &mut Transaction,
     tenant: &str,
@@ -188,6 +189,7 @@ async fn mark_open_attempts(
 /// The entry stays if an import, a user, a flow or a disposition has also asked for it, before or
 /// after the opt-out, or if the person has opted out again since `at_ms`. It also stays if it was
 /// made before schema version 2 or is known only by its hash, because its other sources are unknown.
+#[async_macros::boxed]
 pub async fn lift_sms_opt_out(
     tx: &mut Transaction,
     tenant: &str,
@@ -315,11 +317,13 @@ pub(crate) async fn remove(
 }
 
 /// Returns true if a number is listed.
+#[async_macros::boxed]
 pub async fn contains(tx: &mut Transaction, tenant: &str, number: &str) -> Result<bool, Error> {
     Ok(!listed_among(tx, tenant, &[number]).await?.is_empty())
 }
 
 /// Returns those of the numbers that are listed.
+#[async_macros::boxed]
 pub async fn listed_among(
     tx: &mut Transaction,
     tenant: &str,

@@ -35,6 +35,7 @@ sql_row! { struct WalCheckpoint { busy: bool } }
 
 impl Database {
     /// Runs one step of an erasure. Every step is safe to repeat.
+    #[async_macros::boxed]
     pub async fn erase(&self, task: &EraseHistoryTask) -> Result<ErasedHistory, Error> {
         let Some(step) = task.step.clone() else {
             return Err(Error::InvalidRequest("unknown step; upgrade the worker".into()));

@@ -19,6 +19,7 @@ use crate::{
 impl Database {
     /// Stores a batch and its cursor in one transaction, provided that the shard's stored cursor is
     /// the task's `previous_cursor`. Returns the cursor that is stored afterwards.
+    #[async_macros::boxed]
     pub async fn store(&self, task: &StoreHistoryTask) -> Result<String, Error> {
         if task.cursor.is_empty() {
             return self.cursor(&task.cluster, task.shard).await;

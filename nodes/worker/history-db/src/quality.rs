@@ -51,6 +51,7 @@ enum Reader<'a> {
 
 impl Database {
     /// Runs a request that a node has validated, or a round of sampling.
+    #[async_macros::boxed]
     pub async fn run_quality_task(&self, task: &QualityTask) -> Result<QualityResult, Error> {
         match Box::pin(run(self, task)).await {
             Ok(result) => Ok(result),

@@ -35,6 +35,7 @@ const PAGE_BYTES_MAX: usize = 3 << 20;
 
 impl Database {
     /// Runs a query that a node has validated.
+    #[async_macros::boxed]
     pub async fn answer(&self, task: &HistoryQueryTask) -> Result<HistoryQueryResult, Error> {
         let Some(query) = task.query.clone() else {
             let reason = "the worker does not support this query; upgrade the worker";

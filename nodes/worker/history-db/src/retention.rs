@@ -28,6 +28,7 @@ impl Progress {
 
 impl Database {
     /// Deletes some of the expired rows. Returns true if the task must be repeated.
+    #[async_macros::boxed]
     pub async fn expire(&self, task: &ExpireHistoryTask) -> Result<bool, Error> {
         let mut total = Progress::default();
         for (tenant, &before_ms) in &task.before_ms_by_tenant {

@@ -125,6 +125,7 @@ const SCHEMA_2_CONTENTS: [&str; 3] =
 
 impl Database {
     /// Returns the kinds of data that the database holds.
+    #[async_macros::boxed]
     pub async fn contents(&self) -> Result<DatabaseContents, Error> {
         let is_migrated = self.has_journal_tables().await?;
         let tests: Vec<String> = CONTENTS

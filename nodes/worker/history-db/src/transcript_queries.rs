@@ -23,6 +23,7 @@ use crate::{
 
 impl Database {
     /// Runs a query about transcripts that a node has authorized.
+    #[async_macros::boxed]
     pub async fn query_transcripts(
         &self,
         task: &TranscriptQueryTask,

@@ -55,6 +55,7 @@ impl Scheduler {
     }
 
     /// Runs jobs whenever there is a valid schedule. Dropping the future aborts the rounds.
+    #[async_macros::boxed]
     pub async fn run(&self, host: Arc<dyn JobHost>) {
         let schedulers = KINDS.iter().map(|kind| KindScheduler {
             scheduler: self,
@@ -69,6 +70,7 @@ impl Scheduler {
     }
 
     /// Starts no further task, and waits for the rounds to end.
+    #[async_macros::boxed]
     pub async fn stop(&self) {
         self.is_stopping.send_replace(true);
         self.is_stopping.closed().await;

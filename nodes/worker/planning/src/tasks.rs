@@ -49,6 +49,7 @@ impl From<String> for Failure {
 }
 
 /// Runs a request that a node has authorized.
+#[async_macros::boxed]
 pub async fn run(db: &Database, task: PlanningTask) -> Result<PlanningResult, Error> {
     match Box::pin(dispatch(db, task)).await {
         Ok(result) => Ok(result),

@@ -120,6 +120,7 @@ pub(crate) async fn run_database_task(
 ///
 /// # Errors
 /// Fails if a worker could not use the database now.
+#[async_macros::boxed]
 pub async fn check_database(url: &str) -> anyhow::Result<()> {
     Database::open(&parse_url(url)?)?.id().await?;
     Ok(())

@@ -85,6 +85,7 @@ impl EmbeddedWorker {
     }
 
     /// Waits for the outcomes of the text messages that are being sent, and unbinds from SMSCs.
+    #[async_macros::boxed]
     pub async fn stop(self) {
         // Without its node, a round could neither reach the journal nor report its result.
         drop(self.jobs);

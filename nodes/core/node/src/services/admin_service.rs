@@ -89,7 +89,7 @@ impl AdminService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl admin_server::Admin for AdminService {
     async fn get_status(
         &self,

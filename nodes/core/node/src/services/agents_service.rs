@@ -18,7 +18,7 @@ use super::{
 /// The implementation of the `Agents` gRPC service.
 pub(crate) struct AgentsService(pub(crate) AdminService);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl Agents for AgentsService {
     async fn update_disposition(
         &self,

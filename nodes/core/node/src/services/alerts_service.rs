@@ -38,7 +38,7 @@ const CENTRE_NAME: &str = "main";
 /// The implementation of the `Alerts` gRPC service.
 pub(crate) struct AlertsService(pub(crate) AdminService);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl alerts_server::Alerts for AlertsService {
     async fn list_alerts(
         &self,

@@ -37,7 +37,7 @@ pub(crate) struct AudioService {
     dispatcher: TaskDispatcher,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl sounds_server::Sounds for AudioService {
     async fn keep(
         &self,

@@ -40,7 +40,7 @@ pub(crate) struct AuditLogService {
     pub(crate) shards: ShardRouter,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl audit_log_server::AuditLog for AuditLogService {
     async fn list_audit_entries(
         &self,

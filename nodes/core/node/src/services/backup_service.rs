@@ -47,7 +47,7 @@ pub(crate) struct BackupService {
 type BackupStream = Pin<Box<dyn Stream<Item = Result<BackupFrame, Status>> + Send>>;
 type BackupChunkSender = mpsc::Sender<Result<BackupFrame, Status>>;
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl backup_server::Backup for BackupService {
     type SaveStream = BackupStream;
 

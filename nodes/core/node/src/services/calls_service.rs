@@ -22,7 +22,7 @@ const TEXT_BYTES_MAX: usize = 255;
 /// The implementation of the `Calls` gRPC service.
 pub(crate) struct CallsService(pub(crate) AdminService);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl Calls for CallsService {
     async fn place_call(
         &self,

@@ -39,7 +39,7 @@ pub(crate) struct CampaignsService {
 
 type RpcResult<T> = Result<Response<T>, Status>;
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl campaigns_server::Campaigns for CampaignsService {
     async fn list_campaigns(
         &self,

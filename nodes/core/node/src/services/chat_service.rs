@@ -46,7 +46,7 @@ pub(crate) struct ChatService {
     open_inboxes: Mutex<HashMap<(u32, String), (Instant, bool)>>,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl chat_server::Chat for ChatService {
     async fn get_chat_settings(
         &self,

@@ -59,7 +59,7 @@ macro_rules! there {
     };
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl cluster_server::Cluster for ClusterService {
     async fn get_cluster(
         &self,

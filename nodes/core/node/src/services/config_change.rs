@@ -13,6 +13,7 @@ use config::{
     ConfigChangePlan, ConfigKey, DocumentStore, PrunableDocuments, SecretReference,
     ShortenedRetention,
 };
+use futures::future::BoxFuture;
 use proto::v1::{
     ApplyReply, Document, DocumentChange, DocumentError, GetDocumentsRequest, PruneMark,
     PutDocuments, admin_client::AdminClient, directory_entry, document,
@@ -83,6 +84,9 @@ pub(super) struct CurrentConfig {
 
 /// The plan for a configuration change, or all of its errors.
 pub(super) type ConfigPlanResult = Result<ConfigChangePlan, Vec<DocumentError>>;
+
+/// Plans a change. It is boxed, so that the code that commits a change is compiled only once.
+type Planner = Box<dyn FnOnce(&CurrentConfig) -> ConfigPlanResult + Send>;
 
 impl CurrentConfig {
     fn of(directory: &Directory) -> Self {
@@ -179,10 +183,19 @@ fn missing_database_error(document: &Document) -> Option<DocumentError> {
 impl AdminService {
     /// Plans and commits a configuration change on this node, which must be the leader of the
     /// cluster directory (shard 0).
-    pub(super) async fn change_as_leader(
+    pub(super) fn change_as_leader(
         &self,
         options: ConfigChangeOptions,
         plan: impl FnOnce(&CurrentConfig) -> ConfigPlanResult + Send + 'static,
+    ) -> BoxFuture<'_, Result<ApplyReply, Status>> {
+        self.plan_and_commit(options, Box::new(plan))
+    }
+
+    #[async_macros::boxed]
+    async fn plan_and_commit(
+        &self,
+        options: ConfigChangeOptions,
+        plan: Planner,
     ) -> Result<ApplyReply, Status> {
         if let Some(reply) = idempotent_attempt::saved_result::<ApplyReply>()? {
             self.wait_until_configured(reply.version).await;
@@ -202,7 +215,7 @@ impl AdminService {
                     Err(errors)
                 }
             };
-            (version, planned) = self.plan_change(&options, defer).await?;
+            (version, planned) = self.plan_change(&options, Box::new(defer)).await?;
         }
         let mut plan = match planned {
             Ok(plan) if waiting_errors.is_empty() => plan,
@@ -264,7 +277,7 @@ impl AdminService {
     async fn plan_change(
         &self,
         options: &ConfigChangeOptions,
-        plan: impl FnOnce(&CurrentConfig) -> ConfigPlanResult + Send + 'static,
+        plan: Planner,
     ) -> Result<(u64, ConfigPlanResult), Status> {
         if options.note.chars().count() > NOTE_CHARS_MAX {
             return Err(Status::invalid_argument(format!(

@@ -65,7 +65,7 @@ struct Client {
     user: Option<Arc<AuthenticatedUser>>,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl conversations_server::Conversations for ConversationsService {
     async fn post_inbox_message(
         &self,
@@ -206,7 +206,7 @@ impl conversations_server::Conversations for ConversationsService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl conversation_hub_server::ConversationHub for ConversationHubService {
     async fn forward(&self, request: Request<HubRequest>) -> Result<Response<HubResponse>, Status> {
         self.0.answer(request.into_inner()).await.map(Response::new)

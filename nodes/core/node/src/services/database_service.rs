@@ -26,7 +26,7 @@ pub(crate) struct DatabaseService {
     dispatcher: TaskDispatcher,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl history_database_server::HistoryDatabase for DatabaseService {
     async fn resume(
         &self,

@@ -16,7 +16,7 @@ const STATUSES_MAX: usize = 1_000;
 /// The implementation of the `DependencyReports` gRPC service.
 pub(crate) struct DependencyReportsService(pub(crate) DependencyHealth);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl DependencyReports for DependencyReportsService {
     async fn report_dependencies(
         &self,

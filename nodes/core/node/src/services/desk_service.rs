@@ -25,7 +25,6 @@ mod tests;
 use std::{
     convert::Infallible,
     net::IpAddr,
-    pin::Pin,
     sync::Arc,
     task::{Context, Poll},
     time::Duration,
@@ -33,12 +32,12 @@ use std::{
 
 use api_types::TenantName;
 use auth::{AuthenticatedUser, Authenticator};
-use bytes::{BufMut as _, Bytes};
 use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
 use proto::v1::{
-    CreateEmbedSessionRequest, DeskUpdate, EndSessionRequest, EndSessions, GetSessionRequest,
-    LogInRequest, Session, SessionsEnded, WatchDeskRequest, directory_entry::Kind,
+    CreateEmbedSessionRequest, EndSessionRequest, EndSessions, GetSessionRequest, LogInRequest,
+    Session, SessionsEnded, WatchDeskRequest, directory_entry::Kind,
 };
+use proto::{codec::WireCodec, unary};
 use tokio::{
     sync::watch,
     time::{Instant, sleep},
@@ -46,11 +45,9 @@ use tokio::{
 use tonic::{
     Request, Response, Status,
     body::Body,
-    codec::{Codec, EncodeBuf, Encoder},
-    codegen::http,
+    codegen::{BoxFuture, http},
     server::{Grpc, NamedService},
 };
-use tonic_prost::ProstCodec;
 use tower::{Service, service_fn};
 
 pub(super) use self::agent_call_history::customer_number;
@@ -218,12 +215,13 @@ impl DeskService {
         Ok(Response::new(StreamGuard::of(&request).apply(updates)))
     }
 
-    async fn dispatch(self, request: http::Request<Body>) -> http::Response<Body> {
+    fn dispatch(self, request: http::Request<Body>) -> BoxFuture<http::Response<Body>, Infallible> {
+        let server = unary::Server::new(WireCodec::default());
         macro_rules! unary {
             ($method:ident) => {
-                Grpc::new(ProstCodec::default())
-                    .unary(service_fn(move |asked| self.clone().$method(asked)), request)
-                    .await
+                unary::serve(server, Arc::new(self), request, |desk, request| {
+                    Box::pin(desk.clone().$method(request))
+                })
             };
         }
         match request.uri().path() {
@@ -246,11 +244,12 @@ impl DeskService {
             "/cordboard.v1.Desk/SetNotice" => unary!(set_notice),
             "/cordboard.v1.Desk/ListScreens" => unary!(list_screens),
             "/cordboard.v1.Desk/SetScreen" => unary!(set_screen),
-            "/cordboard.v1.Desk/WatchDesk" => {
+            // The updates are already encoded, so that one encoding serves many subscribers.
+            "/cordboard.v1.Desk/WatchDesk" => Box::pin(async move {
                 let watch = service_fn(move |asked| self.clone().watch_desk(asked));
-                Grpc::new(PreEncodedCodec).server_streaming(watch, request).await
-            }
-            _ => Status::unimplemented("unknown gRPC method").into_http(),
+                Ok(Grpc::new(WireCodec::default()).server_streaming(watch, request).await)
+            }),
+            _ => Box::pin(async { Ok(Status::unimplemented("unknown gRPC method").into_http()) }),
         }
     }
 }
@@ -262,47 +261,14 @@ impl NamedService for DeskService {
 impl Service<http::Request<Body>> for DeskService {
     type Response = http::Response<Body>;
     type Error = Infallible;
-    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Infallible>> + Send>>;
+    type Future = BoxFuture<Self::Response, Infallible>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        let desk = self.clone();
-        Box::pin(async move { Ok(desk.dispatch(request).await) })
-    }
-}
-
-/// A gRPC codec that sends already encoded updates to the desk web application, so that one
-/// encoding serves many subscribers.
-#[derive(Debug, Clone, Copy)]
-struct PreEncodedCodec;
-
-type WatchDeskCodec = ProstCodec<DeskUpdate, WatchDeskRequest>;
-
-impl Codec for PreEncodedCodec {
-    type Encode = Bytes;
-    type Decode = WatchDeskRequest;
-    type Encoder = Self;
-    type Decoder = <WatchDeskCodec as Codec>::Decoder;
-
-    fn encoder(&mut self) -> Self {
-        *self
-    }
-
-    fn decoder(&mut self) -> Self::Decoder {
-        WatchDeskCodec::default().decoder()
-    }
-}
-
-impl Encoder for PreEncodedCodec {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn encode(&mut self, update: Bytes, message: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        message.put(update);
-        Ok(())
+        self.clone().dispatch(request)
     }
 }
 

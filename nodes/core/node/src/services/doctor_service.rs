@@ -64,7 +64,7 @@ impl RelayedRequest for GatewayCheckRequest {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl doctor_server::Doctor for DoctorService {
     type RunChecksStream = ReplyStream<CheckResult>;
     type ServeChecksStream = ReplyStream<GatewayCheckRequest>;

@@ -27,7 +27,7 @@ const PATCH_FEATURE: VersionedFeature = VersionedFeature("a merge patch", Featur
 /// The implementation of the `DocumentChanges` gRPC service.
 pub(crate) struct DocumentChangesService(pub(crate) AdminService);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl document_changes_server::DocumentChanges for DocumentChangesService {
     async fn change_document(
         &self,

@@ -89,7 +89,7 @@ impl DataSubject {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl erasure_server::Erasure for ErasureService {
     async fn forget(
         &self,
@@ -106,7 +106,7 @@ impl erasure_server::Erasure for ErasureService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl node_erasure_server::NodeErasure for ErasureService {
     async fn find_calls(
         &self,

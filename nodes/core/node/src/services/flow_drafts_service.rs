@@ -36,7 +36,7 @@ use crate::{
 /// The implementation of the `FlowDrafts` gRPC service. It publishes through the `Admin` service.
 pub(crate) struct FlowDraftsService(pub(crate) AdminService);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl flow_drafts_server::FlowDrafts for FlowDraftsService {
     async fn list_flow_drafts(
         &self,

@@ -87,7 +87,7 @@ impl FlowsService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl flows_server::Flows for FlowsService {
     async fn test_flow(
         &self,

@@ -39,7 +39,7 @@ pub(crate) struct HistoryService {
     pub(crate) dispatcher: TaskDispatcher,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl history_server::History for HistoryService {
     async fn search_contacts(
         &self,

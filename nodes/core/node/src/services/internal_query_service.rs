@@ -28,7 +28,7 @@ pub struct InternalQueryService {
     pub(crate) traces: CallTraceBuffer,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl query_server::Query for InternalQueryService {
     async fn ask(
         &self,

@@ -40,7 +40,7 @@ pub(crate) struct PreferencesService {
     pub(crate) shards: ShardRouter,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl preferences_server::Preferences for PreferencesService {
     async fn list_saved_reports(
         &self,

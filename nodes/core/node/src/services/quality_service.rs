@@ -44,7 +44,7 @@ struct Requester {
 
 type RpcResult<T> = Result<Response<T>, Status>;
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl quality_server::Quality for QualityService {
     async fn list_evaluation_forms(
         &self,

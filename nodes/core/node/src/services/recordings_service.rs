@@ -55,7 +55,7 @@ struct RecordingAccess {
     visibility: Option<HistoryVisibility>,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl recordings_server::Recordings for RecordingsService {
     async fn list_recordings(
         &self,

@@ -65,7 +65,7 @@ pub(crate) struct ReplicaPlacementService {
     pub(crate) join_guard: JoinIdentityGuard,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl steward_server::Steward for ReplicaPlacementService {
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
         // Check the joining node's certificate, unless another node has already checked it and

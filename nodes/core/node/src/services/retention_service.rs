@@ -45,7 +45,7 @@ pub(crate) struct RetentionService {
     history: HistoryService,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl retention_server::Retention for RetentionService {
     async fn get_recording_retention(
         &self,

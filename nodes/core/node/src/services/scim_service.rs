@@ -34,7 +34,7 @@ pub(crate) struct ScimService {
     reads: Arc<Semaphore>,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl scim_server::Scim for ScimService {
     async fn read_scim(
         &self,

@@ -32,7 +32,7 @@ pub(crate) struct SecretsService {
     pub(crate) shards: ShardRouter,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl secrets_server::Secrets for SecretsService {
     async fn set(&self, request: Request<SetSecretRequest>) -> Result<Response<SecretSet>, Status> {
         let by = requester_name(&request, &request.get_ref().by);

@@ -96,7 +96,7 @@ impl ShardService {
 
 type ReplyStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl shard_server::Shard for ShardService {
     type SubmitStream = ReplyStream<SubmitReply>;
     type WatchStream = ReplyStream<WatchReply>;

@@ -57,7 +57,7 @@ pub(crate) struct SmsService {
     pub(crate) tasks: SmsTasks,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl sms_server::Sms for SmsService {
     async fn send_sms(
         &self,

@@ -57,7 +57,7 @@ pub(crate) struct StaffingService {
     pub(crate) admin: AdminService,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl Staffing for StaffingService {
     async fn list_assignments(
         &self,

@@ -17,7 +17,7 @@ use crate::{
 #[derive(Clone)]
 pub struct TenantMoveService(pub(crate) TenantTransferHandler);
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl tenancy_server::Tenancy for TenantMoveService {
     async fn change(
         &self,

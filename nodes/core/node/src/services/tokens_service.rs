@@ -51,7 +51,7 @@ pub(crate) struct TokensService {
     pub(crate) authenticator: Authenticator,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl tokens_server::Tokens for TokensService {
     async fn create_token(
         &self,
@@ -99,7 +99,7 @@ impl tokens_server::Tokens for TokensService {
         if request.get_ref().scopes.is_empty() {
             return Err(Status::invalid_argument("scopes: give at least one scope"));
         }
-        self.create_token(request).await
+        tokens_server::Tokens::create_token(self, request).await
     }
 
     async fn list_tokens(

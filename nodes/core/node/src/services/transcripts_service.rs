@@ -39,7 +39,7 @@ pub(crate) struct TranscriptsService {
     refusals: RefusalAudit,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl transcripts_server::Transcripts for TranscriptsService {
     async fn search_transcripts(
         &self,

@@ -47,7 +47,7 @@ pub(crate) struct UsersService {
     resets: Arc<Semaphore>,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl users_server::Users for UsersService {
     async fn invite_user(
         &self,

@@ -41,7 +41,7 @@ pub(crate) struct VoicemailService {
     audio_store: AudioStore,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl messages_server::Messages for VoicemailService {
     async fn list_messages(
         &self,

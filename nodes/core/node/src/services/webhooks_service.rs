@@ -38,7 +38,7 @@ pub(crate) struct WebhooksService {
     pub(crate) tasks: WebhookTasks,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl webhooks_server::Webhooks for WebhooksService {
     async fn list_webhooks(
         &self,

@@ -36,7 +36,7 @@ pub(crate) struct WorkersService {
     pub(crate) dispatcher: TaskDispatcher,
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl Workers for WorkersService {
     type WorkStream = Pin<Box<dyn Stream<Item = Result<NodeMessage, Status>> + Send>>;
 

@@ -12,7 +12,7 @@ use tokio::{
     sync::oneshot,
     time::{Instant, sleep, timeout},
 };
-use tonic::{Request, Response, Status, transport::Channel};
+use tonic::{Extensions, Request, Response, Status, metadata::MetadataMap, transport::Channel};
 
 use super::{RETRY_PAUSE, ShardRouter, ShardUnavailable, attempt_timeout};
 use crate::{
@@ -118,30 +118,48 @@ impl ShardRouter {
     {
         let deadline = Instant::now() + wait;
         let (metadata, _, message) = request.into_parts();
-        loop {
-            let leader = match self.queries.read_directory_as_leader(|_| ()).await {
-                Ok(()) => return local(message).await,
-                Err(leader) => leader,
-            };
+        while let Some((channel, metadata)) = self.route_to_leader(&metadata, deadline).await? {
+            let request = Request::from_parts(metadata, Extensions::default(), message.clone());
+            match remote(channel, request).await {
+                Err(status) if is_safe_to_retry(&status) => {}
+                answer => return answer,
+            }
+            wait_for_election(deadline).await?;
+        }
+        local(message).await
+    }
+
+    /// Returns the channel and the metadata with which a request is forwarded to the directory's
+    /// leader, or `None` if this node is the leader.
+    #[async_macros::boxed]
+    async fn route_to_leader(
+        &self,
+        metadata: &MetadataMap,
+        deadline: Instant,
+    ) -> Result<Option<(Channel, MetadataMap)>, Status> {
+        while let Err(leader) = self.queries.read_directory_as_leader(|_| ()).await {
             if metadata.contains_key(FORWARDED_HEADER) {
                 return Err(forwarded_not_leader_status(&leader));
             }
             if !leader.endpoint.is_empty() {
-                let mut request = Request::new(message.clone());
-                *request.metadata_mut() = metadata.clone();
+                let mut request = Request::from_parts(metadata.clone(), Extensions::default(), ());
                 set_flag(&mut request, FORWARDED_HEADER);
                 idempotent_attempt::note_possible_effect();
-                match remote(self.channels.channel(&leader.endpoint), request).await {
-                    Err(status) if is_safe_to_retry(&status) => {}
-                    answer => return answer,
-                }
+                return Ok(Some((self.channels.channel(&leader.endpoint), request.into_parts().0)));
             }
-            if Instant::now() >= deadline {
-                return Err(Status::unavailable(
-                    "shard 0, which stores the configuration, has no leader; check that a quorum of nodes is up",
-                ));
-            }
-            sleep(RETRY_PAUSE).await;
+            wait_for_election(deadline).await?;
         }
+        Ok(None)
     }
+}
+
+/// Pauses before the next attempt to reach the directory's leader, or fails after the deadline.
+async fn wait_for_election(deadline: Instant) -> Result<(), Status> {
+    if Instant::now() >= deadline {
+        return Err(Status::unavailable(
+            "shard 0, which stores the configuration, has no leader; check that a quorum of nodes is up",
+        ));
+    }
+    sleep(RETRY_PAUSE).await;
+    Ok(())
 }

@@ -72,6 +72,7 @@ pub struct ClaimedReply {
 
 impl MessageStore {
     /// Returns true if [`Self::claim_replies`] has something to do.
+    #[async_macros::boxed]
     pub async fn has_due_replies(&self, tenant: &str, inbox: &str) -> Result<bool, Error> {
         let tenant = tenant_key(tenant);
         self.ensure_current(tenant, 0, Freshness::Recent).await?;
@@ -124,6 +125,7 @@ impl MessageStore {
     }
 
     /// Returns the reply that has this `Message-ID`, if it is one of the tenant's.
+    #[async_macros::boxed]
     pub async fn referenced_reply(
         &self,
         tenant: &str,
@@ -151,6 +153,7 @@ impl MessageStore {
     }
 
     /// Returns how far an inbox's mailbox has been imported.
+    #[async_macros::boxed]
     pub async fn mailbox_cursor(
         &self,
         tenant: &str,
@@ -165,6 +168,7 @@ impl MessageStore {
     }
 
     /// Stores a mailbox's cursor, after its mail. A rewind moves it back, which only causes duplicates.
+    #[async_macros::boxed]
     pub async fn set_mailbox_cursor(
         &self,
         tenant: &str,

@@ -64,11 +64,13 @@ pub trait MessageObjects: Send + Sync {
 impl MessageStore {
     /// Keeps a part of a message that must be acknowledged before the message is complete. The name
     /// consists of hexadecimal digits and slashes.
+    #[async_macros::boxed]
     pub async fn put_fragment(&self, tenant: &str, name: &str, data: &[u8]) -> Result<(), Error> {
         self.objects.write(tenant_key(tenant), fragment_name(name), data.to_vec()).await
     }
 
     /// Returns the whole names and the contents of the fragments in a folder, or with `""` of all.
+    #[async_macros::boxed]
     pub async fn fragments(
         &self,
         tenant: &str,
@@ -84,6 +86,7 @@ impl MessageStore {
     }
 
     /// Deletes a fragment if it exists.
+    #[async_macros::boxed]
     pub async fn delete_fragment(&self, tenant: &str, name: &str) -> Result<(), Error> {
         self.objects.delete(tenant_key(tenant), fragment_name(name)).await.map(drop)
     }

@@ -65,6 +65,7 @@ impl Transaction {
     }
 
     /// Runs a statement and returns its rows without decoding them.
+    #[async_macros::boxed]
     pub async fn query(&mut self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
         self.connection.query(sql, params).await
     }
@@ -93,6 +94,7 @@ impl Transaction {
     }
 
     /// Runs a statement and returns the number of rows that it changed.
+    #[async_macros::boxed]
     pub async fn execute(&mut self, sql: &str, params: &[Value]) -> Result<u64, Error> {
         Ok(self.connection.run(Request::Execute(sql, params)).await?.changed)
     }
@@ -114,6 +116,7 @@ impl Transaction {
 
     /// Inserts rows that have the same columns, in order and in one round trip. `suffix` is empty or
     /// an ON CONFLICT clause. With DO UPDATE, PostgreSQL requires the rows to have different keys.
+    #[async_macros::boxed]
     pub async fn insert(
         &mut self,
         table: &str,
@@ -196,6 +199,7 @@ impl Transaction {
 
     /// Deletes at most `limit` of the rows that match `condition`, and returns their number. The
     /// condition may end with an ORDER BY clause.
+    #[async_macros::boxed]
     pub async fn delete_some(
         &mut self,
         table: &str,
@@ -213,6 +217,7 @@ impl Transaction {
 
     /// Waits until no other transaction has locked any of the tenants, and locks them until this
     /// one ends. Call it once, before changing their rows, so that transactions cannot deadlock.
+    #[async_macros::boxed]
     pub async fn lock_tenants(&mut self, tenants: &[&str]) -> Result<(), Error> {
         if self.dialect() == Dialect::Sqlite {
             return Ok(()); // The transaction has locked the whole database.
@@ -227,6 +232,7 @@ impl Transaction {
     }
 
     /// Commits the transaction. After an error, it is unknown whether the transaction committed.
+    #[async_macros::boxed]
     pub async fn commit(mut self) -> Result<(), Error> {
         match self.journal.take() {
             Some(entries) => Box::pin(journal::commit(self, entries)).await,
@@ -248,6 +254,7 @@ impl Transaction {
     }
 
     /// Rolls the transaction back and keeps the connection for reuse.
+    #[async_macros::boxed]
     pub async fn rollback(self) -> Result<(), Error> {
         self.end("ROLLBACK").await
     }

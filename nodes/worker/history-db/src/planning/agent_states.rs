@@ -41,12 +41,14 @@ impl AgentState {
 
 impl PlanningStore {
     /// Returns the state that each agent was in at a time. An agent who had never had one is missing.
+    #[async_macros::boxed]
     pub async fn states_at(&self, agents: &[&str], at_ms: u64) -> Result<Vec<AgentState>, Error> {
         self.each_agent(agents, &format!("started_at <= $3 {LATEST}"), &[at_ms]).await
     }
 
     /// Returns each agent's state at the start of a period and up to `limit` later ones in it, by agent
     /// and time.
+    #[async_macros::boxed]
     pub async fn states_in(
         &self,
         agents: &[&str],
@@ -66,6 +68,7 @@ impl PlanningStore {
     }
 
     /// Returns each agent's last working state, or last other state, among those that began in a period.
+    #[async_macros::boxed]
     pub async fn last_states(
         &self,
         agents: &[&str],

@@ -57,6 +57,7 @@ sql_row! {
 
 impl PlanningStore {
     /// Returns the start of the last quarter hour before `before_ms` in which a queue had calls.
+    #[async_macros::boxed]
     pub async fn last_interval(
         &self,
         queue: &str,
@@ -76,6 +77,7 @@ impl PlanningStore {
     }
 
     /// Returns a queue's quarter hours in order. An imported one takes the place of the queue's own.
+    #[async_macros::boxed]
     pub async fn intervals(
         &self,
         queue: &str,
@@ -102,6 +104,7 @@ impl PlanningStore {
     }
 
     /// Replaces a queue's imported history in `periods`, which must contain all `intervals`.
+    #[async_macros::boxed]
     pub async fn import_intervals(
         &self,
         queue: &str,
@@ -135,6 +138,7 @@ impl PlanningStore {
     }
 
     /// Deletes a queue's imported history, and returns the number of its quarter hours.
+    #[async_macros::boxed]
     pub async fn delete_imported_intervals(&self, queue: &str) -> Result<u64, Error> {
         let tenant = self.tenant.as_str();
         let mut tx = self.db.begin_for(tenant).await?;

@@ -60,12 +60,14 @@ impl Activity {
 
 impl PlanningStore {
     /// Returns the shifts that all agents start on a day.
+    #[async_macros::boxed]
     pub async fn shifts_on(&self, day: Day) -> Result<Vec<Shift>, Error> {
         let sql = "SELECT @columns FROM stored_shifts WHERE tenant = $1 AND day = $2";
         decode(self.db.fetch_all(sql, &[self.tenant.as_str().into(), day.into()]).await?)
     }
 
     /// Returns true if any agent starts a shift on one of some days.
+    #[async_macros::boxed]
     pub async fn has_shifts(&self, days: Range<Day>) -> Result<bool, Error> {
         let sql = "SELECT day FROM stored_shifts WHERE tenant = $1 AND day >= $2 AND day < $3
             ORDER BY day LIMIT 1";
@@ -74,6 +76,7 @@ impl PlanningStore {
     }
 
     /// Returns the shifts that some agents start on some days, by agent and day.
+    #[async_macros::boxed]
     pub async fn shifts(&self, agents: &[&str], days: Range<Day>) -> Result<Vec<Shift>, Error> {
         let condition = selection(self.db.dialect(), days);
         let sql =
@@ -83,6 +86,7 @@ impl PlanningStore {
 
     /// Stores shifts, which must be sorted by day, and returns how many they replace. Nothing is stored
     /// in a dry run, or if one overlaps a stored shift of a neighbouring day.
+    #[async_macros::boxed]
     pub async fn import_shifts(
         &self,
         shifts: &[Shift],
@@ -128,6 +132,7 @@ impl PlanningStore {
     }
 
     /// Deletes the shifts that some agents start on some days, and returns their number.
+    #[async_macros::boxed]
     pub async fn delete_shifts(&self, agents: &[&str], days: Range<Day>) -> Result<u64, Error> {
         let mut tx = self.db.begin_for(&self.tenant).await?;
         let mut deleted = 0;

@@ -155,6 +155,7 @@ impl IndexedRecording {
 
 impl Database {
     /// Returns what the database knows about a recording.
+    #[async_macros::boxed]
     pub async fn indexed_recording(
         &self,
         tenant: &str,
@@ -170,6 +171,7 @@ impl Database {
     ///
     /// New audio of a known recording is announced and transcribed. A recording that the index
     /// lacked is not, so that a reindex neither floods the webhooks nor pays for years of transcripts.
+    #[async_macros::boxed]
     pub async fn adopt_manifest(
         &self,
         tenant: &str,
@@ -214,6 +216,7 @@ impl Database {
     }
 
     /// Deletes a recording that has a deletion marker in the store, even if it has a legal hold.
+    #[async_macros::boxed]
     pub async fn adopt_deletion(&self, tenant: &str, id: u64) -> Result<(), Error> {
         let mut tx = self.begin_for(tenant).await?;
         delete(&mut tx, tenant, &[id]).await?;

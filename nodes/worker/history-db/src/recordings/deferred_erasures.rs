@@ -22,6 +22,7 @@ sql_row! {
 
 impl Database {
     /// Examines a batch of the deferred erasures after `cursor`, unless retention is suspended.
+    #[async_macros::boxed]
     pub async fn resume_erasures(
         &self,
         tenant: &str,

@@ -68,6 +68,7 @@ impl CallRecordingRow {
 impl Database {
     /// Deletes a recording that the user may see, and returns it as it was. If the result has a
     /// legal hold, nothing has been deleted. Within its minimum retention period, the request fails.
+    #[async_macros::boxed]
     pub async fn delete_recording(
         &self,
         tenant: &str,

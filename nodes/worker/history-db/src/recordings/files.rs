@@ -144,6 +144,7 @@ impl FileKey {
 
 impl Database {
     /// Returns the input of an assembly job, or `None` if the recording has been deleted.
+    #[async_macros::boxed]
     pub async fn assembly_input(&self, job: &Job) -> Result<Option<AssemblyInput>, Error> {
         let sql = "SELECT @columns FROM stored_recordings r
             LEFT JOIN recording_timelines t ON t.tenant = r.tenant
@@ -166,6 +167,7 @@ impl Database {
 
     /// Announces a file before it is written. It is deleted at `expires_ms` unless it has been
     /// published. Returns false if the job's lease has been lost.
+    #[async_macros::boxed]
     pub async fn announce_recording_file(
         &self,
         job: &Job,
@@ -195,6 +197,7 @@ impl Database {
     /// Makes an announced file the recording's audio, ends the job's run, and queues the webhook
     /// event `recording.ready` and the transcript. Returns false and changes nothing if it is too
     /// late for that.
+    #[async_macros::boxed]
     pub async fn publish_recording(
         &self,
         job: &Job,
@@ -228,6 +231,7 @@ impl Database {
     }
 
     /// Returns the file of a ready recording that the user may see.
+    #[async_macros::boxed]
     pub async fn recording_file(
         &self,
         tenant: &str,
@@ -246,6 +250,7 @@ impl Database {
 
     /// Returns a page of the data keys that a version before `version` wraps, continuing after the
     /// previous page's last key.
+    #[async_macros::boxed]
     pub async fn outdated_data_keys(
         &self,
         tenant: &str,
@@ -268,6 +273,7 @@ impl Database {
     }
 
     /// Stores data keys that have been wrapped again, except for files that have been replaced.
+    #[async_macros::boxed]
     pub async fn replace_data_keys(&self, tenant: &str, files: &[FileKey]) -> Result<(), Error> {
         let sql = "UPDATE recording_files
             SET key_version = $4, ephemeral_public_key = $5, wrapped_key = $6

@@ -199,6 +199,7 @@ impl NewJob {
 
 impl Database {
     /// Finds the tenants that have due jobs, and measures the backlog.
+    #[async_macros::boxed]
     pub async fn due_recording_jobs(&self, now_ms: u64) -> Result<DueJobs, Error> {
         let sql = format!(
             "{} SELECT value FROM each_value WHERE EXISTS (SELECT 1 FROM recording_jobs
@@ -219,6 +220,7 @@ impl Database {
 
     /// Leases up to `limit` due jobs of a tenant. The earlier kinds come first, and within a kind
     /// the jobs that have been due longest.
+    #[async_macros::boxed]
     pub async fn claim_recording_jobs(
         &self,
         tenant: &str,
@@ -259,6 +261,7 @@ impl Database {
     }
 
     /// Returns the ID of the call whose recording a job concerns, or 0 if it is not known.
+    #[async_macros::boxed]
     pub async fn call_of_recording_job(&self, job: &Job) -> Result<u64, Error> {
         let sql = "SELECT @columns FROM stored_recordings WHERE tenant = $1 AND recording_id = $2";
         let key = with_key(&job.tenant, job.recording, []);
@@ -267,6 +270,7 @@ impl Database {
     }
 
     /// Extends a lease. Returns false if it has been lost, so that the work is no longer wanted.
+    #[async_macros::boxed]
     pub async fn renew_recording_job(&self, job: &Job, now_ms: u64) -> Result<bool, Error> {
         let mut tx = self.begin().await?;
         let is_leased = renew(&mut tx, job, now_ms).await?;
@@ -275,6 +279,7 @@ impl Database {
     }
 
     /// Records the outcome of a run. Returns false and changes nothing if the lease has been lost.
+    #[async_macros::boxed]
     pub async fn end_recording_job(
         &self,
         job: &Job,
@@ -296,6 +301,7 @@ impl Database {
     }
 
     /// Queues the job that deletes a tenant's unused shared objects, unless it is queued already.
+    #[async_macros::boxed]
     pub async fn queue_shared_object_deletion(
         &self,
         tenant: &str,
@@ -312,6 +318,7 @@ impl Database {
 
     /// Takes the recordings that have chunks in the store, and queues the deletion of the chunks
     /// that no job looks after.
+    #[async_macros::boxed]
     pub async fn queue_stray_chunks(&self, tenant: &str, recordings: &[u64]) -> Result<(), Error> {
         let sql = "SELECT @columns,
                 EXISTS (SELECT 1 FROM stored_recordings WHERE tenant = $1 AND recording_id = $2)

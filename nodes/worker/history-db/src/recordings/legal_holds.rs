@@ -46,6 +46,7 @@ impl LegalHold {
 impl Database {
     /// Places a legal hold on a recording that the user may see, and returns the recording. An empty
     /// reason releases its only hold instead.
+    #[async_macros::boxed]
     pub async fn set_legal_hold(
         &self,
         tenant: &str,
@@ -62,6 +63,7 @@ impl Database {
     /// Releases the hold with a reason, or the only one if the reason is empty. Returns the recording
     /// and the reason of the released hold. The last release carries out the erasures and the refusal
     /// of consent that the holds had overridden, so the recording may no longer exist.
+    #[async_macros::boxed]
     pub async fn release_legal_hold(
         &self,
         tenant: &str,

@@ -25,6 +25,7 @@ impl Job {
 impl Database {
     /// Queues the deletion of a locked file, unless it has a job. That job knows the file's name, so it
     /// outlasts the index's memory of the recording.
+    #[async_macros::boxed]
     pub async fn queue_locked_file(
         &self,
         tenant: &str,

@@ -31,6 +31,7 @@ sql_row! {
 impl Database {
     /// Queues the next batch of jobs that write every manifest with the keys that `key_fingerprint`
     /// identifies. Another fingerprint starts again. Returns false if all jobs have been queued.
+    #[async_macros::boxed]
     pub async fn refresh_manifests(
         &self,
         tenant: &str,
@@ -79,6 +80,7 @@ impl Database {
     }
 
     /// Counts the recordings whose manifests are not up to date with the index and these keys.
+    #[async_macros::boxed]
     pub async fn recording_status(
         &self,
         tenant: &str,
@@ -109,6 +111,7 @@ impl Database {
 
     /// Returns the erasures that have not reached the recording store. Each is a recording and the
     /// name of its job.
+    #[async_macros::boxed]
     pub async fn pending_recording_erasures(
         &self,
         tenant: &str,
@@ -122,6 +125,7 @@ impl Database {
     }
 
     /// Removes the jobs of erasures that have reached the recording store.
+    #[async_macros::boxed]
     pub async fn finish_recording_erasures(
         &self,
         tenant: &str,
@@ -137,6 +141,7 @@ impl Database {
     }
 
     /// Returns true if the tenant's retention must delete nothing until `cordctl database resume`.
+    #[async_macros::boxed]
     pub async fn is_retention_suspended(&self, tenant: &str) -> Result<bool, Error> {
         let tx = self.begin_for(tenant).await?;
         let is_suspended = tx.is_suspended(tenant);

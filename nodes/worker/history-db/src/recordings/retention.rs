@@ -51,6 +51,7 @@ sql_row! {
 
 impl Database {
     /// Deletes a batch of a tenant's expired recordings, unless its retention is suspended.
+    #[async_macros::boxed]
     pub async fn expire_recordings(
         &self,
         tenant: &str,
@@ -86,6 +87,7 @@ impl Database {
     }
 
     /// Counts the recordings whose retention another policy would shorten.
+    #[async_macros::boxed]
     pub async fn compare_retention(
         &self,
         tenant: &str,

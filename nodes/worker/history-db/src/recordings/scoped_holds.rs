@@ -78,6 +78,7 @@ sql_row! {
 
 impl Database {
     /// Returns a tenant's scoped holds that are in force, oldest first.
+    #[async_macros::boxed]
     pub async fn scoped_holds(&self, tenant: &str) -> Result<Vec<ScopedLegalHold>, Error> {
         // The transaction first repairs a database that has gone back in time.
         let mut tx = self.begin_for(tenant).await?;
@@ -87,6 +88,7 @@ impl Database {
 
     /// Places a hold and returns it with its ID. If one with the same reason and criteria is in
     /// force, it returns that one, so that a repeated request needs only one release.
+    #[async_macros::boxed]
     pub async fn create_scoped_hold(
         &self,
         tenant: &str,
@@ -127,6 +129,7 @@ impl Database {
 
     /// Releases a hold, and returns it as it was. The next round of retention deletes the
     /// recordings that only this hold has kept.
+    #[async_macros::boxed]
     pub async fn release_scoped_hold(
         &self,
         tenant: &str,
@@ -142,6 +145,7 @@ impl Database {
     }
 
     /// Adds a hold from the recording store, unless the database has it or knows of its release.
+    #[async_macros::boxed]
     pub async fn adopt_scoped_hold(
         &self,
         tenant: &str,
@@ -155,6 +159,7 @@ impl Database {
     }
 
     /// Returns true if the database knows that a hold has been released.
+    #[async_macros::boxed]
     pub async fn is_scoped_hold_released(&self, tenant: &str, id: u64) -> Result<bool, Error> {
         let sql =
             "SELECT 1 FROM scoped_legal_holds WHERE tenant = $1 AND hold_id = $2 AND is_released";
@@ -162,6 +167,7 @@ impl Database {
     }
 
     /// Counts the recordings that a hold covers.
+    #[async_macros::boxed]
     pub async fn count_held_recordings(&self, tenant: &str, hold: u64) -> Result<u64, Error> {
         let sql = format!(
             "SELECT COUNT(*) FROM scoped_legal_holds h CROSS JOIN stored_recordings r

@@ -71,6 +71,7 @@ column_type! { i32 as RecordingState, parse("text", |name| Some(parse_state(name
 
 impl Database {
     /// Returns a page of the recordings that match a search and that the user may see.
+    #[async_macros::boxed]
     pub async fn search_recordings(
         &self,
         tenant: &str,
@@ -124,6 +125,7 @@ impl Database {
     }
 
     /// Returns a recording with its timeline, if the user may see it.
+    #[async_macros::boxed]
     pub async fn recording(
         &self,
         tenant: &str,

@@ -130,6 +130,7 @@ impl SmsTransaction<'_> {
 impl Database {
     /// Returns the text that a new message from this number answers, if that text is the latest
     /// message of the two and belongs to no conversation.
+    #[async_macros::boxed]
     pub async fn answered_sms(
         &self,
         scope: &SmsScope,

@@ -41,6 +41,7 @@ sql_row! {
 
 impl Database {
     /// Stores deliveries in one transaction. A provider may be acknowledged once it has committed.
+    #[async_macros::boxed]
     pub async fn receive_sms(
         &self,
         scope: &SmsScope,

@@ -40,6 +40,7 @@ sql_row! {
 
 impl Database {
     /// Runs a poll. The caller must start the returned sessions, whose leases it now holds.
+    #[async_macros::boxed]
     pub async fn poll_sms(
         &self,
         scope: &SmsScope,

@@ -46,6 +46,7 @@ pub struct NewSms {
 
 /// Queues messages. The transaction must hold their tenants' locks. A message that equals an earlier
 /// one in its attempt, call, time and template is ignored.
+#[async_macros::boxed]
 pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Error> {
     let (mut rows, mut seen) = (Vec::new(), BTreeMap::<String, u32>::new());
     for message in messages {
@@ -81,6 +82,7 @@ pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Er
 
 /// Returns how many of a campaign's messages have no outcome yet, so that the campaign can keep pace
 /// with its provider.
+#[async_macros::boxed]
 pub async fn unsent_count(
     tx: &mut Transaction,
     tenant: &str,
@@ -114,6 +116,7 @@ pub(crate) async fn store_requests(tx: &mut Transaction, records: &[Record]) -> 
 
 impl Database {
     /// Queues a message whose text and provider are known. The inner error says why it is refused.
+    #[async_macros::boxed]
     pub async fn send_sms(
         &self,
         scope: &SmsScope,

@@ -8,6 +8,7 @@ use crate::{Database, Error, Value, columns};
 impl Database {
     /// Decides about an inbound message, and returns it if it exists. The inner error says why the
     /// decision is refused. Repeating a decision is harmless.
+    #[async_macros::boxed]
     pub async fn review_sms(
         &self,
         scope: &SmsScope,

@@ -28,6 +28,7 @@ sql_row! {
 
 impl Database {
     /// Returns one page of a tenant's messages, newest first.
+    #[async_macros::boxed]
     pub async fn list_sms(
         &self,
         scope: &SmsScope,
@@ -80,6 +81,7 @@ impl Database {
     }
 
     /// Returns the tenant's message with this ID, if the user may see it.
+    #[async_macros::boxed]
     pub async fn get_sms(
         &self,
         scope: &SmsScope,
@@ -96,6 +98,7 @@ impl Database {
     }
 
     /// Returns the state and the backlog of each provider that has ever been polled.
+    #[async_macros::boxed]
     pub async fn sms_providers(
         &self,
         scope: &SmsScope,

@@ -97,6 +97,7 @@ sql_row! {
 
 impl Database {
     /// Returns true if a provider has a message to send now. It takes no lock.
+    #[async_macros::boxed]
     pub async fn has_due_sms(
         &self,
         scope: &SmsScope,
@@ -111,6 +112,7 @@ impl Database {
 
     /// Records outcomes, renews the session's lease and claims messages. Returns `None` if the session
     /// must end, because it has been replaced or its settings are no longer wanted.
+    #[async_macros::boxed]
     pub async fn update_sms_session(
         &self,
         scope: &SmsScope,
@@ -144,6 +146,7 @@ impl Database {
     }
 
     /// Releases a session's lease, so that its successor can start at once.
+    #[async_macros::boxed]
     pub async fn end_sms_session(&self, scope: &SmsScope, session: &Session) -> Result<(), Error> {
         let mut tx = SmsTransaction::begin_unchecked(self, scope, 0).await?.tx;
         let sql = "UPDATE sms_sessions SET leased_until = $3 WHERE tenant = $1 AND session_id = $2";

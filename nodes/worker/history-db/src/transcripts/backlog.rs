@@ -39,6 +39,7 @@ sql_row! {
 
 impl Database {
     /// Expires a batch of old jobs. Then it lists the work that is due, and measures the backlog.
+    #[async_macros::boxed]
     pub async fn due_transcripts(&self, now_ms: u64) -> Result<TranscriptionResult, Error> {
         let has_more = self.expire_transcript_jobs(now_ms).await?
             | self.expire_deleted_voicemails(now_ms).await?;
@@ -92,6 +93,7 @@ impl Database {
 
     /// Deletes a batch of pending transcripts, for a tenant that does not want this source
     /// transcribed. Returns true if more may remain.
+    #[async_macros::boxed]
     pub async fn discard_pending_transcripts(
         &self,
         tenant: &str,

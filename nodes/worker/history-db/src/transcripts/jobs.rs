@@ -80,6 +80,7 @@ impl TranscriptJob {
 
 impl Database {
     /// Leases the job of the tenant's recording that has been due longest.
+    #[async_macros::boxed]
     pub async fn claim_recording_transcript(
         &self,
         tenant: &str,
@@ -94,6 +95,7 @@ impl Database {
     }
 
     /// Leases the job of a voicemail, if it is due.
+    #[async_macros::boxed]
     pub async fn claim_voicemail_transcript(
         &self,
         tenant: &str,
@@ -108,6 +110,7 @@ impl Database {
     }
 
     /// Extends a lease. Returns false if it has been lost, so that the work is no longer wanted.
+    #[async_macros::boxed]
     pub async fn renew_transcript_job(
         &self,
         job: &TranscriptJob,
@@ -119,6 +122,7 @@ impl Database {
     }
 
     /// Stores the job's `turns_done` and `draft`. Returns false if the lease has been lost.
+    #[async_macros::boxed]
     pub async fn save_transcript_draft(&self, job: &mut TranscriptJob) -> Result<bool, Error> {
         job.attempts = 1;
         let sql = format!(
@@ -129,6 +133,7 @@ impl Database {
     }
 
     /// Returns an unfinished job to the end of the queue, so that other jobs get their turn.
+    #[async_macros::boxed]
     pub async fn release_transcript_job(
         &self,
         job: &TranscriptJob,
@@ -141,6 +146,7 @@ impl Database {
     }
 
     /// Records a failed attempt, and schedules the next one with exponential backoff.
+    #[async_macros::boxed]
     pub async fn retry_transcript_job(
         &self,
         job: &TranscriptJob,
@@ -161,6 +167,7 @@ impl Database {
     }
 
     /// Deletes a job with its pending transcript, because the audio no longer exists.
+    #[async_macros::boxed]
     pub async fn discard_transcript(&self, job: &TranscriptJob) -> Result<(), Error> {
         let mut tx = self.begin_for(&job.tenant).await?;
         if job.remove(&mut tx).await? {

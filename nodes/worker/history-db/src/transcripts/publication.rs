@@ -28,6 +28,7 @@ impl Database {
     /// Completes a job with the language, segments, categories and metrics of `transcript`, and
     /// queues the webhook event `transcript.ready`. Returns false and changes nothing if the lease
     /// has been lost, for example because the audio has been deleted.
+    #[async_macros::boxed]
     pub async fn publish_transcript(
         &self,
         job: &TranscriptJob,

@@ -43,6 +43,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable.
+    #[async_macros::boxed]
     pub async fn clean_up_webhooks(
         &self,
         cleanup: &WebhookCleanup,

@@ -61,6 +61,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable.
+    #[async_macros::boxed]
     pub async fn webhook_statuses(&self) -> Result<WebhookList, Error> {
         // The `due_at` of an event that has had no attempt is the time at which it was queued.
         let sql = format!(
@@ -87,6 +88,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable.
+    #[async_macros::boxed]
     pub async fn webhook_deliveries(
         &self,
         webhook: &WebhookSubscription,
@@ -132,6 +134,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable.
+    #[async_macros::boxed]
     pub async fn replay_webhook(
         &self,
         webhook: &WebhookSubscription,

@@ -69,6 +69,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable.
+    #[async_macros::boxed]
     pub async fn due_webhooks(&self, now_ms: u64) -> Result<WebhookList, Error> {
         let [pending, retrying, sending] = ["pending", "retrying", "sending"].map(earliest_due);
         let sql = format!(
@@ -87,6 +88,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable. The attempts are then repeated when their leases expire.
+    #[async_macros::boxed]
     pub async fn record_and_claim(
         &self,
         webhook: &WebhookSubscription,
@@ -122,6 +124,7 @@ impl Database {
     ///
     /// # Errors
     /// Fails if the database is unavailable.
+    #[async_macros::boxed]
     pub async fn enable_webhook(
         &self,
         webhook: &WebhookSubscription,

@@ -15,6 +15,7 @@ const ENCRYPTED_FOLDER: &str = "recordings";
 ///
 /// # Errors
 /// Fails if the store has recordings or tenant keys, or cannot be listed.
+#[async_macros::boxed]
 pub async fn generate_first_master_key(
     location: &str,
     http: &OutboundHttpConfig,

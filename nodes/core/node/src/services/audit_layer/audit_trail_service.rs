@@ -28,7 +28,7 @@ impl AuditTrailService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl audit_trail_server::AuditTrail for AuditTrailService {
     async fn list(
         &self,

@@ -84,7 +84,7 @@ impl LiveService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl Live for LiveService {
     type WatchTabsStream = Pin<Box<dyn Stream<Item = Result<TabBatch, Status>> + Send>>;
 

@@ -101,7 +101,7 @@ fn response_to_evict(responses: &[LargeResponse]) -> Option<usize> {
     responses.iter().position(|response| response.tenant == largest)
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl idempotency_server::Idempotency for IdempotencyLayer {
     async fn get_idempotency_record(
         &self,

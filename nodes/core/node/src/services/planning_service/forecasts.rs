@@ -15,7 +15,7 @@ use super::{
     task_documents::{FORECAST_KINDS, SIMULATION_KINDS},
 };
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl forecasts_server::Forecasts for PlanningService {
     async fn get_forecast(&self, request: Request<GetForecastRequest>) -> RpcResult<Forecast> {
         let (requester, request) = self.open(request).await?;

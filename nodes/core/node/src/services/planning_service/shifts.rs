@@ -17,7 +17,7 @@ const SHIFTS: &str = "shifts";
 const ADHERENCE: &str = "adherence";
 const STATES: &str = "agent states";
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl shifts_server::Shifts for PlanningService {
     async fn import_shifts(&self, request: Request<ImportShiftsRequest>) -> RpcResult<ShiftImport> {
         let (requester, request) = self.open(request).await?;

@@ -102,6 +102,7 @@ impl Database {
 
     /// Migrates the schema if the cluster version allows it, and repairs the tenants whose rows are
     /// not at the journal's position. An idle tenant's rewind is noticed only here.
+    #[async_macros::boxed]
     pub async fn check(&self, check: &DatabaseCheck) -> Result<(), Error> {
         if !self.has_journal_tables().await? {
             return Ok(());
