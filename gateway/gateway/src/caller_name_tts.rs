@@ -8,10 +8,7 @@
 
 use std::{
     collections::VecDeque,
-    sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
@@ -27,8 +24,8 @@ use tokio::{
 };
 
 use crate::{
-    audio_download::collect_audio, cluster_config::SharedDirectory,
-    cluster_config_sync::known_endpoints, text_read_back,
+    audio_download::receive_audio, cluster_config::SharedDirectory,
+    cluster_config_sync::known_endpoints, node_requests::NodeRotation, text_read_back,
 };
 
 /// The prefix of the keys under which the synthesised audio of caller names is stored in the
@@ -60,9 +57,7 @@ pub(crate) struct CallerNameTts {
     /// first.
     cached: Arc<Mutex<VecDeque<String>>>,
     permits: FairSemaphore,
-    /// Index of the cluster node whose TTS request last succeeded. It is tried first, because other
-    /// nodes may have no TTS engine.
-    preferred_node: Arc<AtomicUsize>,
+    rotation: NodeRotation,
 }
 
 impl CallerNameTts {
@@ -80,7 +75,7 @@ impl CallerNameTts {
             runtime: Handle::current(),
             cached: Arc::default(),
             permits: FairSemaphore::new("caller_names", REQUESTS),
-            preferred_node: Arc::default(),
+            rotation: NodeRotation::default(),
         }
     }
 
@@ -169,27 +164,12 @@ impl CallerNameTts {
     /// Requests TTS from each node in turn and returns the first result.
     async fn synthesize(&self, request: &SpeakNameRequest) -> Option<speech::AudioClip> {
         let endpoints = known_endpoints(&self.nodes, &self.directory);
-        let first = self.preferred_node.load(Ordering::Relaxed);
-        for slot in (first..first + endpoints.len()).map(|slot| slot % endpoints.len()) {
-            let download = async {
-                let mut node = SoundsClient::new(self.channels.channel(&endpoints[slot]));
-                collect_audio(node.speak_name(request.clone()).await?.into_inner()).await
-            };
-            let why = match timeout(TTS_TIMEOUT, download).await {
-                Ok(Ok(bytes)) => {
-                    self.preferred_node.store(slot, Ordering::Relaxed);
-                    return speech::audio_file::parse_stored_wav(&bytes);
-                }
-                Ok(Err(status)) => status.message().to_owned(),
-                Err(_) => "the request timed out".to_owned(),
-            };
-            tracing::debug!(
-                endpoint = endpoints[slot],
-                why,
-                "text-to-speech for a caller's name failed on this node"
-            );
-        }
-        None
+        let audio = self.rotation.ask(&endpoints, |endpoint| async move {
+            let mut node = SoundsClient::new(self.channels.channel(endpoint));
+            receive_audio(node.speak_name(request.clone()), TTS_TIMEOUT).await
+        });
+        let log = |why| tracing::debug!(why, "text-to-speech for a caller's name failed");
+        audio.await.map_err(log).ok()
     }
 
     /// Records that the audio for a caller's name is now cached. If more than `NAMES_MAX` names are

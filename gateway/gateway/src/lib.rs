@@ -55,6 +55,7 @@ mod grpc_channels;
 mod health_endpoints;
 mod listening_sockets;
 mod monotonic_clock;
+mod node_requests;
 mod observability;
 mod process_lifecycle;
 mod prompt_catalog;

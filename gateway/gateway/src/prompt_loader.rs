@@ -108,12 +108,8 @@ impl PromptLoader {
     async fn fetch(&self, audio_id: &str) -> Option<speech::AudioClip> {
         for endpoint in known_endpoints(&self.nodes, &self.directory) {
             let fetch_timeout = Duration::from_millis(FETCH_TIMEOUT_MS);
-            let Ok(Some(bytes)) =
-                timeout(fetch_timeout, download_audio(&self.channels, &endpoint, audio_id)).await
-            else {
-                continue;
-            };
-            if let Some(audio) = speech::audio_file::parse_stored_wav(&bytes) {
+            let download = download_audio(&self.channels, &endpoint, audio_id, fetch_timeout);
+            if let Ok(audio) = download.await {
                 return Some(audio);
             }
         }

@@ -12,7 +12,7 @@ mod utterance_listener;
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
     time::Duration,
 };
@@ -31,7 +31,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 use tokio_util::sync::CancellationToken;
-use tonic::{Code, Request};
+use tonic::{Request, Response};
 
 pub(crate) use self::machine_detection_session::MachineDetectionSession;
 use self::{
@@ -42,6 +42,7 @@ use self::{
 use crate::{
     cluster_config::SharedDirectory,
     cluster_config_sync::known_endpoints,
+    node_requests::NodeRotation,
     observability::metrics::GatewayMetrics,
     worker_router::{SipWorkerMessage, SipWorkerRouter},
 };
@@ -78,9 +79,7 @@ pub(crate) struct SpeechRecognizer {
     metrics: Arc<GatewayMetrics>,
     runtime: Handle,
     permits: FairSemaphore,
-    /// Index of the node that last returned a result. It is tried first, because other nodes may be
-    /// down or have no engine.
-    preferred_node: AtomicUsize,
+    rotation: NodeRotation,
     /// True if the latest request took longer than [`SLOW_REQUEST`].
     is_engine_slow: AtomicBool,
 }
@@ -102,7 +101,7 @@ impl SpeechRecognizer {
             metrics,
             runtime: Handle::current(),
             permits: FairSemaphore::new("recognitions", REQUESTS),
-            preferred_node: AtomicUsize::new(0),
+            rotation: NodeRotation::default(),
             is_engine_slow: AtomicBool::new(false),
         })
     }
@@ -203,29 +202,14 @@ impl SpeechRecognizer {
     /// failure of an engine as a result, so the engines are not asked twice.
     async fn ask_nodes(&self, request: &RecognizeRequest) -> Result<RecognitionResult, String> {
         let endpoints = known_endpoints(&self.nodes, &self.directory);
-        let first = self.preferred_node.load(Ordering::Relaxed);
-        let mut why = "no node is known".to_owned();
-        for slot in (first..first + endpoints.len()).map(|slot| slot % endpoints.len()) {
-            let mut node = SpeechRecognitionClient::new(self.channels.channel(&endpoints[slot]));
+        let response = self.rotation.ask(&endpoints, |endpoint| async move {
+            let mut node = SpeechRecognitionClient::new(self.channels.channel(endpoint));
             let mut request = Request::new(request.clone());
-            let span =
-                telemetry::start_rpc_client(METHOD, &endpoints[slot], request.metadata_mut());
+            let span = telemetry::start_rpc_client(METHOD, endpoint, request.metadata_mut());
             let response = node.recognize(request).await;
             telemetry::set_rpc_result(&span, &response);
-
-            match response {
-                Ok(result) => {
-                    self.preferred_node.store(slot, Ordering::Relaxed);
-                    return Ok(result.into_inner());
-                }
-                Err(status) => {
-                    why = format!("{}: {}", endpoints[slot], status.message());
-                    if status.code() == Code::InvalidArgument {
-                        break;
-                    }
-                }
-            }
-        }
-        Err(why)
+            response
+        });
+        response.await.map(Response::into_inner)
     }
 }

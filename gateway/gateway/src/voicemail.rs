@@ -19,7 +19,7 @@ use proto::v1::{
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc, watch},
-    time::{Instant, sleep, timeout, timeout_at},
+    time::{Instant, sleep, timeout_at},
 };
 
 use self::speech_detector::SpeechDetector;
@@ -27,6 +27,7 @@ use crate::{
     audio_download::download_audio,
     cluster_config::SharedDirectory,
     cluster_config_sync::known_endpoints,
+    node_requests::NodeRotation,
     prompt_resolver::PromptResolver,
     worker_router::{SipWorkerMessage, SipWorkerRouter},
 };
@@ -114,24 +115,14 @@ impl VoicemailRecorder {
     pub(crate) fn fetch(&self, worker: usize, key: MediaLegId, audio_id: String) {
         let recorder = self.clone();
         self.runtime.spawn(async move {
-            let mut found = None;
-            for endpoint in known_endpoints(&recorder.nodes, &recorder.directory) {
-                let response = timeout(
-                    FETCH_TIMEOUT,
-                    download_audio(&recorder.channels, &endpoint, &audio_id),
-                )
-                .await;
-                found = response
-                    .ok()
-                    .flatten()
-                    .and_then(|bytes| speech::audio_file::parse_stored_wav(&bytes));
-                if found.is_some() {
-                    break;
+            let endpoints = known_endpoints(&recorder.nodes, &recorder.directory);
+            let download =
+                |endpoint| download_audio(&recorder.channels, endpoint, &audio_id, FETCH_TIMEOUT);
+            match NodeRotation::default().ask(&endpoints, download).await {
+                Ok(audio) => recorder.prompts.cache_voicemail(&audio_id, audio.samples()),
+                Err(why) => {
+                    tracing::warn!(why, "cannot play a voicemail: no node returned its audio");
                 }
-            }
-            match found {
-                Some(audio) => recorder.prompts.cache_voicemail(&audio_id, audio.samples()),
-                None => tracing::warn!("cannot play a voicemail: no node returned its audio"),
             }
             recorder.router.send(worker, SipWorkerMessage::VoicemailFetched(key));
         });
@@ -450,11 +441,15 @@ mod tests {
             caller
         };
         let callers: Vec<_> = (0..=RECORDINGS_MAX).map(start).collect();
-        let mut next_end =
-            async || match timeout(Duration::from_secs(60), inboxes[0].internal.recv()).await {
-                Ok(Some(SipWorkerMessage::RecordingEnded { end, .. })) => Some(end.why()),
-                _ => None,
-            };
+        let mut next_end = async || match tokio::time::timeout(
+            Duration::from_secs(60),
+            inboxes[0].internal.recv(),
+        )
+        .await
+        {
+            Ok(Some(SipWorkerMessage::RecordingEnded { end, .. })) => Some(end.why()),
+            _ => None,
+        };
         assert_eq!(next_end().await, None);
 
         // The first audio can arrive before the SIP worker has reported the end of the greeting.

@@ -211,9 +211,7 @@ impl DevCluster {
     }
 
     fn prepare(ports: Arc<ReservedPortRange>, options: DevClusterOptions) -> anyhow::Result<Self> {
-        // The directory is created directly under `/tmp` because it holds a Unix socket, whose path
-        // length is limited.
-        let dir = tempfile::Builder::new().prefix("cb-").tempdir_in("/tmp")?;
+        let dir = short_temp_dir("cb-")?;
         let sip_port = ports.next_range(options.gateways)?;
         let rtp_port = ports.next_range(options.rtp_ports * options.gateways)?;
         let client = ClusterClient { dir: dir.path().to_owned(), sip_port, tenant: None };
@@ -493,9 +491,7 @@ impl DevCluster {
     }
 
     fn signal(&mut self, id: &str, signal: Signal) -> anyhow::Result<()> {
-        let pid = self.process(id)?.pid;
-        ensure!(self.is_ours(pid), "{id} (pid {pid}) is not running");
-        Ok(kill(Pid::from_raw(pid), signal)?)
+        Ok(kill(Pid::from_raw(self.pid(id)?), signal)?)
     }
 
     /// Restarts a process with `cordboard dev restart ID`.
@@ -573,6 +569,12 @@ impl Drop for DevCluster {
             self.dir.disable_cleanup(true);
         }
     }
+}
+
+/// Creates a temporary directory whose path is short enough for a Unix socket in it.
+pub(crate) fn short_temp_dir(prefix: &str) -> std::io::Result<TempDir> {
+    let parent = Some(std::env::temp_dir()).filter(|path| path.as_os_str().len() <= 32);
+    tempfile::Builder::new().prefix(prefix).tempdir_in(parent.unwrap_or_else(|| "/tmp".into()))
 }
 
 /// Returns the path of a workspace binary near the running test executable. Fails if the binary is

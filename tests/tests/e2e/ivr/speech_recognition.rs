@@ -115,6 +115,45 @@ fn callers_are_routed_by_speech_despite_faults() -> anyhow::Result<()> {
     question_is_asked_again_after_gateway_failover(&call(0)?, &mut cluster)
 }
 
+/// A process that is silent for about a second loses its connections, with the requests on them.
+#[test]
+fn utterance_survives_a_stall_of_the_worker_or_the_nodes() -> anyhow::Result<()> {
+    const STALL: Duration = Duration::from_millis(1_500);
+
+    let engine = SttServer::start()?;
+    let prompts = [("how-can-we-help", QUESTION_HZ), ("billing-music", BILLING_HZ)];
+    let prompts = prompts.map(|(name, hz)| TonePrompt { name: name.to_owned(), hz, ms: 5_000 });
+    let documents = format!(
+        "kind: Queue\nname: support\n---\nkind: Queue\nname: billing\nmusic: billing-music\n---\n\
+         kind: Number\nname: '{}'\nroute: {{ flow: menu }}\n---\n\
+         kind: Flow\nname: menu\nsteps:{DOCUMENTED_STEP}",
+        number(0)
+    );
+    let mut cluster = start_cluster(&engine, Vec::new(), 1, &prompts, &documents)?;
+
+    for stalled in [&["w1"][..], &["n1", "n2", "n3"]] {
+        let events = ReleasedReplies::default();
+        let engine_events = events.clone();
+        engine.reply_with(move |_| {
+            engine_events.release("asked");
+            let resumed = engine_events.wait("resumed");
+            resumed.map_or(SttReply::Disconnect, |()| SttReply::text(SENTENCE))
+        });
+        let caller = TestCaller::open(&cluster.ports)?;
+        let call = SpeechCall::start(0, caller, cluster.sip(1), &engine, &events)?;
+        call.caller.rtp.say(&synthesise("Invoice")?);
+        events.wait("asked")?;
+
+        stalled.iter().try_for_each(|id| cluster.pause(id))?;
+        std::thread::sleep(STALL);
+        stalled.iter().try_for_each(|id| cluster.resume(id))?;
+        events.release("resumed");
+
+        call.hears("the billing queue", BILLING_HZ).with_context(|| format!("{stalled:?}"))?;
+    }
+    Ok(())
+}
+
 fn speech_interrupts_the_prompt_and_routes_the_call(call: &SpeechCall<'_>) -> anyhow::Result<()> {
     let sentence = call.interrupt(SENTENCE)?;
     let request = call.wait_for_request()?;

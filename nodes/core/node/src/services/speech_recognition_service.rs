@@ -4,7 +4,7 @@
 use api_types::worker_tasks::Recognize;
 use prost::Message as _;
 use proto::v1::{
-    RecognitionOutcome, RecognitionResult, RecognizeRequest, TaskPriority, WorkerCapability,
+    RecognitionOutcome, RecognitionResult, RecognizeRequest,
     speech_recognition_server::SpeechRecognition,
 };
 use tonic::{Request, Response, Status};
@@ -27,7 +27,7 @@ impl SpeechRecognitionService {
     }
 }
 
-#[tonic::async_trait]
+#[async_macros::grpc_service]
 impl SpeechRecognition for SpeechRecognitionService {
     async fn recognize(
         &self,
@@ -35,24 +35,26 @@ impl SpeechRecognition for SpeechRecognitionService {
     ) -> Result<Response<RecognitionResult>, Status> {
         let request = request.into_inner();
         validate(&request).map_err(Status::invalid_argument)?;
-        self.dispatcher
-            .check(WorkerCapability::Stt, TaskPriority::Live)
-            .map_err(|error| Status::failed_precondition(error.to_string()))?;
 
-        let result = self.dispatcher.run(Recognize(request)).await;
-        // The gateway tries another node, where the tenant may have some of its share left.
-        if let Err(WorkerTaskError::OverShare(refusal)) = result {
-            return Err(Status::resource_exhausted(refusal.to_string()));
-        }
-
-        let result = result.unwrap_or_else(|error| {
+        match self.dispatcher.run(Recognize(request)).await {
+            Ok(result) => Ok(Response::new(result)),
+            Err(error @ (WorkerTaskError::NoWorker | WorkerTaskError::NotConfigured(_))) => {
+                Err(Status::failed_precondition(error.to_string()))
+            }
+            // The gateway asks again, because a worker that was only busy reconnects.
+            Err(error @ WorkerTaskError::WorkerLost) => Err(Status::aborted(error.to_string())),
+            // The gateway tries another node, where the tenant may have some of its share left.
+            Err(WorkerTaskError::OverShare(refusal)) => {
+                Err(Status::resource_exhausted(refusal.to_string()))
+            }
             // This is a result and not an error, because another node would use the same engines.
             // The worker has logged the cause.
-            tracing::debug!(?error, "speech recognition failed");
-            let outcome = RecognitionOutcome::EngineFailed.into();
-            RecognitionResult { outcome, ..RecognitionResult::default() }
-        });
-        Ok(Response::new(result))
+            Err(error) => {
+                tracing::debug!(?error, "speech recognition failed");
+                let outcome = RecognitionOutcome::EngineFailed.into();
+                Ok(Response::new(RecognitionResult { outcome, ..RecognitionResult::default() }))
+            }
+        }
     }
 }
 
@@ -75,7 +77,7 @@ mod tests {
     use std::time::Duration;
 
     use prometheus_client::metrics::gauge::Gauge;
-    use proto::v1::{SpeechGrammar, WorkerHello};
+    use proto::v1::{SpeechGrammar, TaskPriority, WorkerCapability, WorkerHello};
     use tonic::Code;
 
     use super::*;
