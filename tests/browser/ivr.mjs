@@ -115,16 +115,21 @@ async function testDraft(page) {
 
 /** Uploads and records the audio of a prompt in two languages. @param {Page} page */
 async function changeAudio(page) {
+  // The status of the prompt arrives only after the player has opened, which must not close it.
+  const player = page.locator('audio.prompts-audio');
+  await page.route('**/Sounds/ListPrompts', (route) => player.waitFor().then(() => route.continue()), { times: 1 });
+  const status = page.waitForResponse('**/Sounds/ListPrompts');
   await page.goto(`${address}/#ivr/old`);
   const card = await openStep(page, '1. Play message');
   await button(card, 'Play: hello en').click();
-  await waitVisible(card.locator('audio'));
+  await (await status).finished();
   const upload = async (/** @type {string} */ name, /** @type {Buffer} */ buffer) => {
     const [chooser] = await Promise.all([page.waitForEvent('filechooser'), button(group(card, 'German'), 'Upload audio').click()]);
     await chooser.setFiles({ name, buffer, mimeType: 'audio/wav' });
   };
   await upload('<b>letter</b>.wav', Buffer.from('Dear all,'));
   await waitVisible(card.getByRole('alert').getByText(/Error: <b>letter<\/b>\.wav: is .*, not an audio file/));
+  await waitVisible(player);
   // This file exceeds the size limit for all other requests.
   await upload('hallo.wav', sine(440, 5));
   await waitVisible(group(card, 'German').getByText('Recording', { exact: true }));

@@ -1,7 +1,7 @@
 //! Serves the web assets that are embedded in the binary. Asset URLs contain a hash of all files,
 //! so that browsers can cache them until the next release.
 
-use std::{collections::HashMap, fmt::Write as _, io::Write as _};
+use std::{collections::HashMap, fmt::Write as _, io::Write as _, sync::OnceLock};
 
 use anyhow::Context as _;
 use axum::{
@@ -28,6 +28,9 @@ const VISITOR_PAGE: &str = "call.html";
 const NO_FRAMING: &str = "frame-ancestors 'none'";
 /// The asset path prefix in the HTML sources, which is replaced with the hashed prefix.
 const SOURCE_PREFIX: &str = "/pages/";
+/// The end of the names of the scripts that other scripts import. They are served with the hash of
+/// all assets in its place, so that a page never loads a section of another release.
+const CHUNK_SUFFIX: &str = "-HASH.js";
 /// Marks the place in an HTML page where the browser softphone's SIP WebSocket URLs are inserted.
 /// Embedding the URLs in the page avoids a separate request, which could fail.
 const SIP_URLS_MARKER: &str = r#"name="phones" content=""#;
@@ -38,27 +41,32 @@ const DEV_DIRECTORY_VARIABLE: &str = "DESK_PAGES";
 
 /// The embedded web assets, prepared for serving.
 pub(crate) struct StaticAssets {
-    files: HashMap<&'static str, EmbeddedAsset>,
+    files: HashMap<String, EmbeddedAsset>,
     /// The URL prefix of all assets, such as `/1a2b3c4d5e6f7a8b/`. It is a hash of their contents,
     /// so it changes whenever an asset does.
     prefix: String,
     has_visitor_page: bool,
-    /// The HTML attribute that gives the browser softphone its SIP WebSocket URLs. Debug builds
-    /// need it at run time, because they can read the HTML pages from disk on each request.
-    #[cfg(debug_assertions)]
+    /// The replacement of [`CHUNK_SUFFIX`].
+    chunk_suffix: String,
+    /// The HTML attribute that gives the browser softphone its SIP WebSocket URLs.
     sip_urls_attribute: String,
     /// The Content-Security-Policy header.
     policy: HeaderValue,
 }
 
 struct EmbeddedAsset {
-    content_type: &'static str,
+    source: &'static [u8],
+    /// An asset is prepared at its first request, because compressing them all would delay the start.
+    prepared: OnceLock<PreparedAsset>,
+}
+
+struct PreparedAsset {
     uncompressed: Bytes,
     gzipped: Bytes,
 }
 
 impl StaticAssets {
-    /// Compresses the assets and builds a Content-Security-Policy that lets scripts connect only to
+    /// Names the assets and builds a Content-Security-Policy that lets scripts connect only to
     /// this web server and to `sip_urls`.
     pub(crate) fn new(sip_urls: &[String], has_visitor_page: bool) -> anyhow::Result<Self> {
         let mut hash = Sha256::new();
@@ -75,24 +83,12 @@ impl StaticAssets {
             "{SIP_URLS_MARKER}{}",
             sip_urls.join(" ").replace('&', "&amp;").replace('"', "&quot;")
         );
-        let all = FILES.iter().map(|(name, text)| {
-            let text = match std::str::from_utf8(text) {
-                Ok(page) if name.ends_with(".html") => Bytes::from(
-                    page.replace(SOURCE_PREFIX, &folder)
-                        .replace(SIP_URLS_MARKER, &sip_urls_attribute),
-                ),
-                _ => Bytes::from_static(text),
-            };
-            Ok((
-                *name,
-                EmbeddedAsset {
-                    content_type: content_type_of(name),
-                    gzipped: gzip(&text)?,
-                    uncompressed: text,
-                },
-            ))
+        let chunk_suffix = format!("-{}.js", folder.trim_matches('/'));
+        let all = FILES.iter().map(|(name, source)| {
+            let asset = EmbeddedAsset { source, prepared: OnceLock::new() };
+            (name.replace(CHUNK_SUFFIX, &chunk_suffix), asset)
         });
-        let all = all.collect::<anyhow::Result<_>>()?;
+        let all = all.collect();
         let policy = format!(
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; media-src 'self' blob:; \
              worker-src 'self'; connect-src 'self' {}; form-action 'self'; base-uri 'none'; {NO_FRAMING}; \
@@ -108,7 +104,7 @@ impl StaticAssets {
             files: all,
             prefix: folder,
             has_visitor_page,
-            #[cfg(debug_assertions)]
+            chunk_suffix,
             sip_urls_attribute,
             policy,
         })
@@ -119,7 +115,7 @@ impl StaticAssets {
         let hashed_name = path.strip_prefix(&self.prefix);
         // Find the requested asset's name. Any hash is accepted as the URL prefix, because during a
         // rolling upgrade a browser may have loaded its page from a different release. The
-        // files that `app.js` imports have their own hash in their names, so they are never mixed.
+        // files that `app.js` imports have the hash in their names, so they are never mixed.
         let name = hashed_name.or_else(|| match path {
             "/" | "/index.html" | REDIRECT_PATH => Some(INDEX_PAGE),
             "/api-docs" => Some(API_REFERENCE_PAGE),
@@ -150,10 +146,11 @@ impl StaticAssets {
             return page;
         }
         let Some(page) = self.files.get(name) else { return StatusCode::NOT_FOUND.into_response() };
+        let page = page.prepared.get_or_init(|| self.prepare(name, page.source));
         let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok());
         let use_gzip = accepted.is_some_and(|accepted| accepted.contains("gzip"));
         let body = if use_gzip { &page.gzipped } else { &page.uncompressed };
-        let mut response = self.response(page.content_type, cache_control, body.clone());
+        let mut response = self.response(content_type_of(name), cache_control, body.clone());
         response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept-encoding"));
         if use_gzip {
             response
@@ -161,6 +158,22 @@ impl StaticAssets {
                 .insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
         response
+    }
+
+    /// Fills in an asset's placeholders, and compresses it.
+    fn prepare(&self, name: &str, source: &'static [u8]) -> PreparedAsset {
+        let uncompressed = match std::str::from_utf8(source) {
+            Ok(page) if name.ends_with(".html") => page
+                .replace(SOURCE_PREFIX, &self.prefix)
+                .replace(SIP_URLS_MARKER, &self.sip_urls_attribute)
+                .into(),
+            Ok(script) if script.contains(CHUNK_SUFFIX) => {
+                script.replace(CHUNK_SUFFIX, &self.chunk_suffix).into()
+            }
+            _ => Bytes::from_static(source),
+        };
+        let gzipped = gzip(&uncompressed).expect("writing to a Vec cannot fail");
+        PreparedAsset { uncompressed, gzipped }
     }
 
     fn response(
@@ -219,6 +232,34 @@ fn gzip(text: &[u8]) -> std::io::Result<Bytes> {
 mod tests {
     use super::*;
 
+    fn text_of(assets: &StaticAssets, name: &str) -> String {
+        let prepared = assets.prepare(name, assets.files[name].source);
+        String::from_utf8_lossy(&prepared.uncompressed).into_owned()
+    }
+
+    #[test]
+    fn scripts_import_only_the_chunks_of_their_own_release() {
+        let assets = StaticAssets::new(&[], false).expect("the pages are available");
+        let status = |name: &str| assets.get(&format!("/any/{name}"), &HeaderMap::new()).status();
+
+        let mut imports = 0;
+        for script in assets.files.keys().map(|name| text_of(&assets, name)) {
+            let paths = script.split('"').filter(|text| text.ends_with(".js"));
+            for name in paths.filter_map(|path| path.strip_prefix("./")) {
+                assert_eq!(status(name), StatusCode::OK, "{name}");
+                if let Some(stem) = name.strip_suffix(&assets.chunk_suffix) {
+                    assert_eq!(
+                        status(&format!("{stem}-0123456789abcdef.js")),
+                        StatusCode::NOT_FOUND
+                    );
+                    assert_eq!(status(&format!("{stem}{CHUNK_SUFFIX}")), StatusCode::NOT_FOUND);
+                    imports += 1;
+                }
+            }
+        }
+        assert!(imports > 100, "{imports}");
+    }
+
     #[test]
     fn assets_are_compressed_and_cacheable() {
         let pages = StaticAssets::new(&["wss://g1.example".into()], false)
@@ -237,10 +278,7 @@ mod tests {
             header_text(&first, header::CONTENT_SECURITY_POLICY)
                 .contains("connect-src 'self' wss://g1.example;")
         );
-        assert!(
-            String::from_utf8_lossy(&pages.files[INDEX_PAGE].uncompressed)
-                .contains(r#"content="wss://g1.example">"#)
-        );
+        assert!(text_of(&pages, INDEX_PAGE).contains(r#"content="wss://g1.example">"#));
         let script = pages.get(&format!("{}app.js", pages.prefix), &headers);
         assert!(header_text(&script, header::CACHE_CONTROL).contains("immutable"));
         assert_eq!(header_text(&script, header::CONTENT_ENCODING), "gzip");

@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { generateApiTypes } from './api-types.mjs';
 import { API_REFERENCE_OPTIONS, CHAT_WIDGET_OPTIONS, ESBUILD_OPTIONS } from './esbuild-options.mjs';
+import { chunkRenamer } from './stable-names.mjs';
 
 /** The limit of the compressed scripts and styles that an agent's first page downloads. */
 const FIRST_PAGE_BYTES_MAX = 148_000;
@@ -34,9 +35,10 @@ for (const [name, text] of Object.entries(generateApiTypes())) await update(join
 const { outputFiles, metafile } = await build({ ...ESBUILD_OPTIONS, write: false, metafile: true });
 const apiReference = await build({ ...API_REFERENCE_OPTIONS, write: false });
 const chatWidget = await build({ ...CHAT_WIDGET_OPTIONS, write: false });
+const rename = chunkRenamer(metafile);
 const folder = join(root, ESBUILD_OPTIONS.outdir);
 const files = new Map((await readdir(folder)).map((name) => [join(folder, name), '']));
-for (const { path, text } of [...outputFiles, ...apiReference.outputFiles, ...chatWidget.outputFiles]) files.set(path, text);
+for (const { path, text } of [...outputFiles, ...apiReference.outputFiles, ...chatWidget.outputFiles]) files.set(rename(path), rename(text));
 files.set(join(folder, 'third-party-licenses.txt'), await thirdPartyLicenses());
 for (const [path, text] of files) await update(path, text);
 
@@ -44,6 +46,6 @@ for (const [path, text] of files) await update(path, text);
 const firstPage = new Set(Object.keys(metafile.outputs).filter((path) => FIRST_PAGE_SOURCES.includes(metafile.outputs[path]?.entryPoint ?? '')));
 assert.equal(firstPage.size, FIRST_PAGE_SOURCES.length, 'an entry point of the first page is missing from the bundle');
 for (const path of firstPage) metafile.outputs[path]?.imports.forEach((it) => it.kind === 'import-statement' && firstPage.add(it.path));
-const bytes = [...firstPage].reduce((sum, path) => sum + gzipSync(files.get(join(folder, basename(path))) ?? '').length, 0);
+const bytes = [...firstPage].reduce((sum, path) => sum + gzipSync(files.get(join(folder, rename(basename(path)))) ?? '').length, 0);
 console.log(`The agent's first page loads ${firstPage.size} files with ${bytes} compressed bytes.`);
 assert.ok(bytes <= FIRST_PAGE_BYTES_MAX, `the limit is ${FIRST_PAGE_BYTES_MAX} bytes: move code out of the shell or the agent's desk`);

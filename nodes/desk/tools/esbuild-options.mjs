@@ -6,10 +6,10 @@ export const ESBUILD_OPTIONS = {
   absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
   entryPoints: ['pages/app.tsx', 'pages/caller.tsx', 'pages/embed.tsx', { in: 'pages/embed/host-script.ts', out: 'cordboard-phone' }, 'pages/phone/timer-worker.js', 'pages/style.css'],
   entryNames: '[name]',
-  // With the hash in its name, a page that was opened before an upgrade can never load a section of another release.
+  // stable-names.mjs replaces the hash.
   chunkNames: '[name]-[hash]',
   outdir: 'bundle',
-  // The hash covers the paths of the sources, which must not depend on where a linked node_modules folder is stored.
+  // Chunks are named after the paths of the sources, which must not depend on where a linked node_modules folder is stored.
   preserveSymlinks: true,
   bundle: true,
   splitting: true,

@@ -6,12 +6,16 @@ import { t } from './messages.ts';
 import { loadAudio } from './prompt-audio.ts';
 import type { PromptContent } from './prompt-content.ts';
 
-/** A play button and the audio player that it reveals. `name` identifies the audio for screen readers. */
-export function PlayButton({ name, content, language }: { name: string, content: PromptContent, language: string }): VNode {
+/**
+ * A play button and the audio player that it reveals. `name` identifies the audio for screen readers. `storedSound` is the
+ * server's audio of `content`. It may become known while the player is open, which must not close it.
+ */
+export function PlayButton({ name, content, language, storedSound }: { name: string, content: PromptContent, language: string, storedSound: string | undefined }): VNode {
   const source = `${language} ${content.sound ?? content.text}`;
   const [clip, setClip] = useState<{ source: string, url: string }>();
   useEffect(() => () => clip && URL.revokeObjectURL(clip.url), [clip]);
-  const play = (): Promise<void> => withErrorToast(async () => setClip({ source, url: URL.createObjectURL(await loadAudio(content, language)) }));
+  const audio = storedSound === undefined ? content : { sound: storedSound };
+  const play = (): Promise<void> => withErrorToast(async () => setClip({ source, url: URL.createObjectURL(await loadAudio(audio, language)) }));
   return (
     <>
       <Button icon="play" label={`${t.play}: ${name}`} disabled={!(content.sound ?? content.text.trim())} onClick={play}>{t.play}</Button>

@@ -130,7 +130,7 @@ function VersionFields({ name, version, language, isRemovable, status, error, on
         : <p class="buttons"><span class="badge info"><Icon name="speaker" />{t.recording}</span><Button variant="plain" onClick={() => onChange({ text: '' })}>{t.useText}</Button></p>}
       {version.sound !== undefined && error && <p class="field-error" role="alert">{error}</p>}
       <div class="buttons">
-        <PlayButton name={`${name} ${version.language}`.trim()} content={status?.is_made ? { sound: status.sound } : version} language={language} />
+        <PlayButton name={`${name} ${version.language}`.trim()} content={version} storedSound={status?.is_made ? status.sound : undefined} language={language} />
         <Button icon="upload" disabled={isUploading} onClick={() => picker.current?.click()}>{isUploading ? t.uploading : t.upload}</Button>
         <Button icon="microphone" disabled={isUploading} onClick={async () => send(await showRecordDialog(version.text ?? ''), 'recording.wav')}>{t.record}</Button>
         {isRemovable && <Button icon="trash" variant="plain" label={t.removeLanguage(languageName(language))} onClick={() => onChange(undefined)} />}

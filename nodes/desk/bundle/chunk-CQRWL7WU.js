@@ -1,1 +1,0 @@
-import{r as o}from"./chunk-IHUBH7NO.js";import{g as m}from"./chunk-EFAC5S3A.js";import{F as e}from"./chunk-N2XJ2IAP.js";function r(){return e("span",{class:"zone-name",title:m.timeZoneNote(o()),children:o().replaceAll("_"," ")})}export{r as a};

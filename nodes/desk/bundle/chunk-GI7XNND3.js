@@ -1,1 +1,0 @@
-import{a as n}from"./chunk-RZR4KADZ.js";function i(t){return n(["supervisor","conversations",BigInt(t).toString(16).padStart(16,"0")])}function o(t){return/^[\da-f]{1,16}$/i.test(t)?BigInt(`0x${t}`).toString():void 0}export{i as a,o as b};

@@ -1,1 +1,0 @@
-import{b as e}from"./chunk-IU6OTAZZ.js";import{z as t}from"./chunk-N2XJ2IAP.js";function p(s,i){return s.queue_dispositions.find(o=>o.queue===i)?.dispositions??s.results}function u(s){return[...new Set([...s.results,...s.queue_dispositions.flatMap(i=>i.dispositions)])]}function l(s,i){return i!=="break"&&s.breaks.includes(i)?i:t(e,i)}export{p as a,u as b,l as c};

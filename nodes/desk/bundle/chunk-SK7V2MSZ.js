@@ -1,1 +1,0 @@
-import{F as p,e as n,g as t}from"./chunk-N2XJ2IAP.js";function m(r){let e;return function(d){let[o,u]=n(()=>e);return t(()=>{r().then(f=>u(()=>e=f.default),()=>{})},[]),o?p(o,{...d}):null}}export{m as a};

@@ -1,1 +1,0 @@
-import{d as c}from"./chunk-5M3QYJCT.js";import{B as s,m as o,o as n,r as t}from"./chunk-N2XJ2IAP.js";function p(){let e=n(c().session,"History/SearchContacts"),{error:r}=s(async()=>e&&t("History/SearchContacts",{result:"answered",from:"-1m",page_size:1}),[e]);return e&&!(r instanceof o&&["FailedPrecondition","InvalidArgument","Unimplemented"].includes(r.code))}export{p as a};

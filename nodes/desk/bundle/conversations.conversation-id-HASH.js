@@ -1,0 +1,1 @@
+import{a as n}from"./shell.router-HASH.js";function i(t){return n(["supervisor","conversations",BigInt(t).toString(16).padStart(16,"0")])}function o(t){return/^[\da-f]{1,16}$/i.test(t)?BigInt(`0x${t}`).toString():void 0}export{i as a,o as b};

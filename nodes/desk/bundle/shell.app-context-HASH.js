@@ -1,0 +1,1 @@
+import{A as t,d as n,l as p}from"./ui.field-HASH.js";var a="screen",i=n(void 0);function c({name:e,tenant:o}){return o?`${e}@${o}`:e}function r(){let e=p(i);if(!e)throw new Error("useApp was called outside the application shell");return e}function h(){let{live:e}=r();return t(e),e}function m(){let{phone:e}=r();return t(e),e}export{a,i as b,c,r as d,h as e,m as f};

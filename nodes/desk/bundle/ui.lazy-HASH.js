@@ -1,0 +1,1 @@
+import{F as p,e as n,g as t}from"./ui.field-HASH.js";function m(r){let e;return function(d){let[o,u]=n(()=>e);return t(()=>{r().then(f=>u(()=>e=f.default),()=>{})},[]),o?p(o,{...d}):null}}export{m as a};
