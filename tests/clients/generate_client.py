@@ -9,10 +9,12 @@ from pathlib import Path
 
 import httpx
 
-# The settings of docs/openapi.md. Formatting the generated code would only take time.
+# The settings of docs/openapi.md. Formatting the generated code would only take time. An unoptimised desk
+# builds the document at the first request, and a busy machine can need longer than the default timeout of 5 seconds.
 GENERATOR_CONFIG = """
 content_type_overrides: {audio/ogg: application/octet-stream, audio/wav: application/octet-stream}
 post_hooks: []
+http_timeout: 60
 """
 
 
@@ -21,7 +23,9 @@ def generate(url: str) -> None:
     Path("generator.yaml").write_text(GENERATOR_CONFIG)
     generator = str(Path(sys.executable).with_name("openapi-python-client"))
     command = [generator, "generate", f"--url={url}", "--meta=none", "--output-path=cordboard"]
-    output = subprocess.check_output([*command, "--config=generator.yaml"], stderr=subprocess.STDOUT, text=True)
+    result = subprocess.run([*command, "--config=generator.yaml"], capture_output=True, text=True, check=False)
+    output = result.stdout + result.stderr
+    assert result.returncode == 0, output
     # The generator cannot send YAML, so `apply_documents` takes only JSON.
     warnings = re.findall(r"^(?:WARNING|Unable|Error).*", output, re.MULTILINE)
     assert warnings == ["WARNING parsing POST /api/v1/config within config."], output

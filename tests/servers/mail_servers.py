@@ -8,6 +8,8 @@ Each line of input is a JSON array with a method of `MailServers`, at first `sta
 arguments, and is answered with one line. The servers stop at the end of the input. Postfix needs root.
 """
 
+import contextlib
+import ctypes
 import email
 import email.policy
 import imaplib
@@ -16,6 +18,7 @@ import os
 import re
 import secrets
 import shutil
+import signal
 import smtplib
 import socket
 import socketserver
@@ -31,6 +34,7 @@ from urllib.parse import parse_qs, urlsplit
 INBOX = "support@example.com"
 USERS = [INBOX, "kim@example.net", "sam@example.net", "robot@example.net"]
 SECRET = "a-secret"
+PR_SET_CHILD_SUBREAPER = 36
 
 DOVECOT_CONF = """
 base_dir = {folder}/run
@@ -204,6 +208,15 @@ def _wait_for_port(process: subprocess.Popen, port: int) -> None:
     raise RuntimeError(f"{process.args[0]} has exited")
 
 
+def _children() -> list[int]:
+    children = []
+    for process in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if b"\nPPid:\t%d\n" % os.getpid() in (process / "status").read_bytes():
+                children.append(int(process.name))
+    return children
+
+
 class MailServers:
     """The servers, and what a test can do with them."""
 
@@ -255,6 +268,11 @@ class MailServers:
             process.terminate()
         for process in self.processes.values():
             process.wait()
+        # The servers do not wait for their own children, which this process has now adopted.
+        while orphans := _children():
+            for pid in orphans:
+                os.kill(pid, signal.SIGKILL)
+                os.waitpid(pid, 0)
 
     def _log_in(self, user: str) -> imaplib.IMAP4:
         imap = imaplib.IMAP4("127.0.0.1", self.ports["imap"])
@@ -332,6 +350,7 @@ def main() -> None:
     """Runs the methods on the standard input."""
     if os.geteuid() != 0:
         os.execvp("sudo", ["sudo", "--non-interactive", sys.executable, *sys.argv])
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     # The paths of the servers' sockets must be short.
     with tempfile.TemporaryDirectory(prefix="mail-", dir="/tmp") as folder:
         servers = MailServers(Path(folder))
