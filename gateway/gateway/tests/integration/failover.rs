@@ -156,6 +156,8 @@ async fn ringing_leg_is_cancelled_and_rung_again_after_failover() {
     agent.send(&invite.response("180 Ringing", "", "")).await;
     let other = start_second_gateway(&cluster).await;
     let LegInstruction::Ring(ring_order) = ring_order else { panic!("expected a Ring order") };
+    // A real shard never sends the new owner the order to ring that the old owner had.
+    cluster.remove_order(offer.call, 2);
     cluster.fail_over(offer.call, "g2", &first.sip().to_string(), &[(1, offer.passport.clone())]);
     cluster.cancel_inherited_ring(offer.call, 2, &first.sip().to_string(), ring_order.clone());
     cluster.order(offer.call, 3, LegInstruction::Ring(ring_order));

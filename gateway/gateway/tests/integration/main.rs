@@ -33,7 +33,7 @@ use mock_cluster::MockCluster;
 
 /// Timeout that is long enough for any step on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Where the mock nodes and the gateway's HTTP server listen. The egress policy blocks their ports
+/// Where the mock nodes and the gateway's own servers listen. The egress policy blocks their ports
 /// for UDP too, so on the phones' address a phone could be given a blocked RTP port by chance.
 const INTERNAL_ADDRESS: &str = "127.0.0.3:0";
 
@@ -52,6 +52,7 @@ async fn wait_until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> 
 
 fn config(cluster: &MockCluster) -> GatewayConfig {
     let mut config = GatewayConfig::new("g1", "127.0.0.1:0".parse().unwrap(), cluster.endpoints());
+    config.grpc = INTERNAL_ADDRESS.parse().unwrap();
     config.http = Some(INTERNAL_ADDRESS.parse().unwrap());
     // A busy machine must not look like an overloaded gateway.
     config.limits.admission.delay_us_max = TIMEOUT.as_micros().try_into().unwrap();
