@@ -79,9 +79,10 @@ faults: packages load-programs ## Inject every fault into a real cluster under l
 	$(OPTIMISED_DIR)/faults $(if $(SEED),--seed $(SEED)) $(FAULTS)
 
 FORMER ?= ed2f97c
-# The releases that the rolling upgrade tests start from: the last one with cluster version 13, and the previous one.
+# The releases that the rolling upgrade tests start from: the last ones with cluster versions 13 and 14, and the previous one.
 VERSION_13 ?= a686b76
-PREVIOUS ?= eabc5fd
+VERSION_14 ?= eabc5fd
+PREVIOUS ?= 7a17681
 former: ## Check out and build an earlier release in target/former: make former [FORMER=COMMIT] [WHAT=image]
 	test -d target/former/$(FORMER) || git worktree add --detach target/former/$(FORMER) $(FORMER)
 ifeq ($(PROFILE),release)
@@ -96,7 +97,7 @@ endif
 PARTS =
 SKIP_CHECKS =
 RESULTS = $(TARGET_DIR)/nightly
-NIGHTLY = RESULTS='$(RESULTS)' FORMER=$(FORMER) VERSION_13=$(VERSION_13) PREVIOUS=$(PREVIOUS) tests/nightly.sh
+NIGHTLY = RESULTS='$(RESULTS)' FORMER=$(FORMER) VERSION_13=$(VERSION_13) VERSION_14=$(VERSION_14) PREVIOUS=$(PREVIOUS) tests/nightly.sh
 nightly: ## Run the slow tests in parts of at most 40 minutes, and record their results: make nightly [PARTS="faults fuzz"]
 	@$(NIGHTLY) run $(PARTS)
 
@@ -175,7 +176,7 @@ VERSION =
 BINARIES =
 PLAIN_HTTP =
 DIST = $(TARGET_DIR)/dist
-release: ## Build the image, chart and Debian package in target/dist, if make nightly has passed: make release [REGISTRY=HOST/PATH] [PLAIN_HTTP=1] [VERSION=0.1.0-rc.1] [BINARIES=DIR] [SKIP_CHECKS=1]
+release: ## Build the image, chart and Debian package in target/dist, if make nightly has passed: make release [REGISTRY=HOST/PATH] [PLAIN_HTTP=1] [VERSION=0.2.0-rc.1] [BINARIES=DIR] [SKIP_CHECKS=1]
 	@$(NIGHTLY) $(if $(filter 1,$(SKIP_CHECKS)),skip,require)
 	$(if $(BINARIES),,@$(MAKE) build)
 	@tests/packages.sh release

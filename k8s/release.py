@@ -103,7 +103,7 @@ def release_version(requested: str, binaries: Path) -> str:
     for program in ("cordboard", "cordctl"):
         if not (binaries / program).is_file():
             raise ReleaseError(f"{binaries / program} does not exist; run `make build` or correct BINARIES")
-        if (found := run(binaries / program, "--version").decode().strip()) != f"{program} {base}":
+        if (found := run(binaries / program, "--version").decode().strip()).split()[:2] != [program, base]:
             raise ReleaseError(f"{binaries / program} is {found}, but the sources are version {base}; rebuild it")
     return requested or base
 

@@ -348,7 +348,7 @@ whisper:
   image:
     # Defaults to image.repository with the suffix "-whisper".
     repository: ""
-    # Defaults to the tag of `image`. To pin the image, append its digest, as in 0.1.0@sha256:9f86d0...
+    # Defaults to the tag of `image`. To pin the image, append its digest, as in 0.2.0@sha256:9f86d0...
     tag: ""
   replicas: 2
   # How many callers each pod recognises at once, and the CPU threads for each. Request a core for each thread. One more

@@ -31,7 +31,7 @@ DOCUMENTS = "kind: Queue\nname: support\n---\nkind: Prompt\nname: hello\ntext: '
 # Values that make the chart render every kind of pod, with every setting.
 EVERYTHING: Values = {
     "commonLabels": {"team": "telephony"},
-    "image": {"tag": "0.2.0", "digest": DIGEST},
+    "image": {"tag": "9.8.7", "digest": DIGEST},
     "nodes": SCHEDULING | FILES | {"storage": {"size": "50Gi", "initialSize": "20Gi"}},
     "gateways": SCHEDULING
     | FILES
@@ -81,7 +81,7 @@ def pod_problems(objects: list[Object]) -> Iterator[str]:
             if spec.get(setting) != SCHEDULING[setting]:
                 yield f"{name}: the pod lacks its {setting}"
         for container in spec["containers"] + spec.get("initContainers", []):
-            if container["image"] != f"localhost/cordboard:0.2.0@{DIGEST}":
+            if container["image"] != f"localhost/cordboard:9.8.7@{DIGEST}":
                 yield f"{name}: the image {container['image']} is not pinned"
         if name in (*SERVICES, "backups"):
             if accounts[spec["serviceAccountName"]]["metadata"]["annotations"] != {"identity": "cloud"}:
@@ -119,7 +119,7 @@ def object_problems(objects: list[Object]) -> Iterator[str]:
     accounts = {(obj["metadata"]["namespace"], name) for name, obj in of_kind(objects, "ServiceAccount").items()}
     for obj in objects:
         kind, name, labels = obj["kind"], obj["metadata"]["name"], obj["metadata"]["labels"]
-        if labels.get("team") != "telephony" or labels["app.kubernetes.io/version"] != "0.2.0":
+        if labels.get("team") != "telephony" or labels["app.kubernetes.io/version"] != "9.8.7":
             yield f"{kind} {name} has the labels {labels}"
         if kind in ("PodMonitor", "PrometheusRule") and labels.get("release") != "prometheus":
             yield f"{kind} {name} lacks monitoring.labels"
@@ -172,7 +172,7 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         render(
             {key: EVERYTHING[key] for key in ("mail", "tts", "stt")}
             | {"nodes": {"flags": ["--mail-server=other:25"], "serviceAccount": {"name": "existing"}}}
-            | {"image": {"tag": f"0.2.0@{DIGEST}"}, "configuration": {"configMaps": ["centre"], "prune": False}}
+            | {"image": {"tag": f"9.8.7@{DIGEST}"}, "configuration": {"configMaps": ["centre"], "prune": False}}
         )
     )
     node = embedded["node"]
@@ -181,7 +181,7 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         yield f"an embedded worker must get the mail, TTS and STT values that no flag overrides: {arguments(node)}"
     if node["spec"]["serviceAccountName"] != "existing":
         yield "the nodes must use an existing service account"
-    if node["metadata"]["labels"]["app.kubernetes.io/version"] != "0.2.0" or DIGEST not in json.dumps(node):
+    if node["metadata"]["labels"]["app.kubernetes.io/version"] != "9.8.7" or DIGEST not in json.dumps(node):
         yield "a digest in image.tag must pin the image and stay out of the labels"
     if "--prune" in arguments(embedded["configuration"]):
         yield "configuration.prune=false must turn pruning off"

@@ -149,12 +149,12 @@ def whisper_problems(objects: list[Object]) -> Iterator[str]:
 
     digest = "sha256:" + "ab" * 32
     cases: list[tuple[Values, str]] = [
-        ({}, "localhost/cordboard-whisper:0.2.0"),
+        ({}, "localhost/cordboard-whisper:9.8.7"),
         ({"repository": "other/engine", "tag": f"1@{digest}"}, f"other/engine:1@{digest}"),
     ]
     for image, expected in cases:
         # Cordboard's own digest must not reach the engine's image.
-        values = {"image": {"tag": f"0.2.0@{digest}"}, "whisper": {"enabled": True, "image": image}}
+        values = {"image": {"tag": f"9.8.7@{digest}"}, "whisper": {"enabled": True, "image": image}}
         rendered = pods(render(values | {"stt": {"fallback": {"url": "http://second"}}}))
         if rendered["whisper"]["spec"]["containers"][0]["image"] != expected:
             yield f"whisper.image={image} must run {expected}"

@@ -8,6 +8,7 @@ mod health_server;
 mod log;
 mod otlp_client;
 mod process_metrics;
+mod release;
 mod span_export;
 mod trace_exporter;
 
@@ -17,6 +18,7 @@ pub use grpc_spans::{set_rpc_response, set_rpc_result, start_rpc_client, start_r
 pub use health_server::{HealthEndpointSource, serve_health};
 pub use log::{LogFormat, init_log};
 pub use process_metrics::ProcessMetrics;
+pub use release::{release, set_release};
 pub use span_export::SpanExport;
 pub use spans::{
     SLOW_MS, Span, SpanAttributeValue, SpanContext, TRACEPARENT, TraceSampler, TraceSpan,

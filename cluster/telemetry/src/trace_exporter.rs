@@ -25,7 +25,6 @@ use crate::otlp_client::OtlpClient;
 const NAME: &str = "service.name";
 const INSTANCE: &str = "service.instance.id";
 const VERSION: &str = "service.version";
-const RELEASE: &str = env!("CARGO_PKG_VERSION");
 
 /// The W3C trace flag that marks a trace as sampled.
 const SAMPLED: u32 = 1;
@@ -46,25 +45,25 @@ impl ServiceInstance {
     /// Returns the identity of the node with this ID, running this release.
     #[must_use]
     pub fn node(id: impl Into<String>) -> Self {
-        Self { service: "cordboard-node", id: id.into(), version: RELEASE.to_owned() }
+        Self { service: "cordboard-node", id: id.into(), version: crate::release().to_owned() }
     }
 
     /// Returns the identity of the gateway with this ID, running this release.
     #[must_use]
     pub fn gateway(id: impl Into<String>) -> Self {
-        Self { service: "cordboard-gateway", id: id.into(), version: RELEASE.to_owned() }
+        Self { service: "cordboard-gateway", id: id.into(), version: crate::release().to_owned() }
     }
 
     /// Returns the identity of the worker with this ID, running this release.
     #[must_use]
     pub fn worker(id: impl Into<String>) -> Self {
-        Self { service: "cordboard-worker", id: id.into(), version: RELEASE.to_owned() }
+        Self { service: "cordboard-worker", id: id.into(), version: crate::release().to_owned() }
     }
 
     /// Returns the identity of the desk with this ID, running this release.
     #[must_use]
     pub fn desk(id: impl Into<String>) -> Self {
-        Self { service: "cordboard-desk", id: id.into(), version: RELEASE.to_owned() }
+        Self { service: "cordboard-desk", id: id.into(), version: crate::release().to_owned() }
     }
 
     /// Sets the release that another process has reported, which differs from this one during an
@@ -311,7 +310,7 @@ mod tests {
             resource.get(&Key::from_static_str(VERSION)).map(|value| value.to_string())
         };
         let gateway = || ServiceInstance::gateway("g1");
-        assert_eq!(version(gateway()).as_deref(), Some(RELEASE));
+        assert_eq!(version(gateway()).as_deref(), Some(crate::release()));
         assert_eq!(version(gateway().with_version("9.9.9")).as_deref(), Some("9.9.9"));
         assert_eq!(version(gateway().with_version("")), None);
     }

@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -18,7 +18,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
   - apiGroups: [""]
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: cordboard-certificates }
 subjects:
@@ -56,7 +56,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
   - apiGroups: [""]
@@ -77,7 +77,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: cordboard-certificates }
 subjects:
@@ -92,7 +92,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
   annotations:
     argocd.argoproj.io/hook: Sync
@@ -106,7 +106,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: certificates
     spec:
@@ -123,7 +123,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: certificates
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -163,7 +163,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   schedule: "17 3 * * 1"
@@ -175,7 +175,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
     spec:
       backoffLimit: 20
@@ -184,7 +184,7 @@ spec:
           labels:
             app.kubernetes.io/name: cordboard
             app.kubernetes.io/instance: cordboard
-            app.kubernetes.io/version: "0.1.0"
+            app.kubernetes.io/version: "0.2.0"
             app.kubernetes.io/managed-by: kustomize
             app.kubernetes.io/component: certificates
         spec:
@@ -201,7 +201,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: certificates
-              image: localhost/cordboard:0.1.0
+              image: localhost/cordboard:0.2.0
               imagePullPolicy: IfNotPresent
               securityContext:
                 allowPrivilegeEscalation: false
@@ -241,7 +241,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -259,7 +259,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   replicas: 2
@@ -275,7 +275,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: desk
       annotations:
@@ -317,7 +317,7 @@ spec:
               app.kubernetes.io/component: desk
       containers:
         - name: desk
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -372,7 +372,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   maxUnavailable: 1
@@ -390,7 +390,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:
@@ -413,7 +413,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   clusterIP: None
@@ -432,7 +432,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   serviceName: cordboard-gateways
@@ -451,7 +451,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: gateway
       annotations:
@@ -485,7 +485,7 @@ spec:
               app.kubernetes.io/component: gateway
       containers:
         - name: gateway
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -545,7 +545,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   # An evicted gateway hands its calls to the remaining gateways.
@@ -564,7 +564,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -582,7 +582,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted
@@ -598,7 +598,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -615,7 +615,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   clusterIP: None
@@ -637,7 +637,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   serviceName: cordboard-nodes
@@ -655,7 +655,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: node
       annotations:
@@ -695,7 +695,7 @@ spec:
               app.kubernetes.io/component: node
       containers:
         - name: node
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -772,7 +772,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   # A shard with three replicas keeps its quorum only if at most one node is down.
@@ -791,7 +791,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:

@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -18,7 +18,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
   - apiGroups: [""]
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: cordboard-certificates }
 subjects:
@@ -56,7 +56,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
   - apiGroups: [""]
@@ -77,7 +77,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: cordboard-certificates }
 subjects:
@@ -92,7 +92,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
   annotations:
     argocd.argoproj.io/hook: Sync
@@ -106,7 +106,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: certificates
     spec:
@@ -123,7 +123,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: certificates
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -163,7 +163,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   schedule: "17 3 * * 1"
@@ -175,7 +175,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
     spec:
       backoffLimit: 20
@@ -184,7 +184,7 @@ spec:
           labels:
             app.kubernetes.io/name: cordboard
             app.kubernetes.io/instance: cordboard
-            app.kubernetes.io/version: "0.1.0"
+            app.kubernetes.io/version: "0.2.0"
             app.kubernetes.io/managed-by: kustomize
             app.kubernetes.io/component: certificates
         spec:
@@ -201,7 +201,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: certificates
-              image: localhost/cordboard:0.1.0
+              image: localhost/cordboard:0.2.0
               imagePullPolicy: IfNotPresent
               securityContext:
                 allowPrivilegeEscalation: false
@@ -241,7 +241,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -259,7 +259,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   replicas: 2
@@ -275,7 +275,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: desk
       annotations:
@@ -317,7 +317,7 @@ spec:
               app.kubernetes.io/component: desk
       containers:
         - name: desk
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -373,7 +373,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   maxUnavailable: 1
@@ -391,7 +391,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:
@@ -414,7 +414,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   tls:
@@ -436,7 +436,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   type: LoadBalancer
@@ -457,7 +457,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   type: LoadBalancer
@@ -478,7 +478,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   clusterIP: None
@@ -497,7 +497,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   serviceName: cordboard-gateways
@@ -516,7 +516,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: gateway
       annotations:
@@ -548,7 +548,7 @@ spec:
               app.kubernetes.io/component: gateway
       containers:
         - name: gateway
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -611,7 +611,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   # An evicted gateway hands its calls to the remaining gateways.
@@ -630,7 +630,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -648,7 +648,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted
@@ -664,7 +664,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -681,7 +681,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   clusterIP: None
@@ -703,7 +703,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   serviceName: cordboard-nodes
@@ -721,7 +721,7 @@ spec:
       labels:
         app.kubernetes.io/name: cordboard
         app.kubernetes.io/instance: cordboard
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: node
       annotations:
@@ -761,7 +761,7 @@ spec:
               app.kubernetes.io/component: node
       containers:
         - name: node
-          image: localhost/cordboard:0.1.0
+          image: localhost/cordboard:0.2.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -838,7 +838,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   # A shard with three replicas keeps its quorum only if at most one node is down.
@@ -857,7 +857,7 @@ metadata:
   labels:
     app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:

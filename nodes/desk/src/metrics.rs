@@ -78,7 +78,7 @@ impl DeskMetrics {
         build
             .get_or_create_owned(&[
                 ("id", id.to_owned()),
-                ("version", env!("CARGO_PKG_VERSION").to_owned()),
+                ("version", telemetry::release().to_owned()),
             ])
             .set(1);
         desk_registry.register(

@@ -444,7 +444,7 @@ impl GatewayMetrics {
 
     /// Sets the build info metric for this gateway.
     pub(crate) fn set_build_info(&self, id: &str) {
-        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let version = telemetry::release().to_owned();
         self.build.get_or_create(&[("id", id.to_owned()), ("version", version)]).set(1);
     }
 

@@ -53,7 +53,7 @@ async fn serve_via_node(
     let with_identity = |found: GatewaySipTrace| GatewaySipTrace {
         gateway: identity.gateway.clone(),
         sip: identity.sip.clone(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
+        version: telemetry::release().to_owned(),
         ..found
     };
     let (responses, outgoing) = mpsc::channel(RESPONSES_MAX);

@@ -330,7 +330,7 @@ pub(crate) fn join_request(
         zone: config.zone.clone(),
         seal: boot.disk_id,
         life: boot.boot_count,
-        release: env!("CARGO_PKG_VERSION").to_owned(),
+        release: telemetry::release().to_owned(),
         rules_max: acd::LATEST_VERSION,
         empty: initial.empty,
         founded: initial.cluster_id.clone(),

@@ -105,7 +105,7 @@ impl LocalReplicaQueries {
         own_node: u64,
         boot: NodeBootInfo,
     ) -> Self {
-        let version = env!("CARGO_PKG_VERSION").into();
+        let version = telemetry::release().into();
         Self {
             owners,
             agent_totals: Arc::default(),

@@ -479,7 +479,7 @@ impl Default for NodeMetrics {
 impl NodeMetrics {
     /// Sets the `build_info` metric for this node ID.
     pub fn set_build_info(&self, id: &str) {
-        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let version = telemetry::release().to_owned();
         self.build.get_or_create_owned(&[("id", id.to_owned()), ("version", version)]).set(1);
     }
 

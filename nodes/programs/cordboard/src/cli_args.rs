@@ -14,7 +14,7 @@ use worker::{OutboundHttpConfig, TaskExecutorConfig, WorkerConfig};
 /// Cordboard is a highly available contact centre server with ACD queues, IVR and voicemail over
 /// SIP.
 #[derive(Debug, Parser)]
-#[command(name = "cordboard", version)]
+#[command(name = "cordboard", version = env!("BUILD_VERSION_TEXT"))]
 pub(crate) struct Args {
     /// The cordboard subcommand to run, such as node, gateway or desk.
     #[command(subcommand)]

@@ -48,6 +48,7 @@ fn main() -> ExitCode {
         let _ = nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGTERM);
     }
     exit_on_panic();
+    telemetry::set_release(env!("BUILD_RELEASE"));
     let args = match renamed_flags::parse_from(std::env::args_os()) {
         Ok(args) => args,
         // An I/O error means that a file named by a flag cannot be loaded. That is not a usage

@@ -30,7 +30,8 @@ use crate::{
 
 /// Manage a Cordboard contact-centre cluster.
 #[derive(Debug, Parser)]
-#[command(name = "cordctl", version, after_help = EXIT_CODES, propagate_version = true)]
+#[command(name = "cordctl", version = env!("BUILD_VERSION_TEXT"))]
+#[command(after_help = EXIT_CODES, propagate_version = true)]
 pub struct Args {
     /// Output format.
     #[arg(short, long, global = true, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Table)]
@@ -73,8 +74,9 @@ pub fn manual() -> clap::Command {
 /// Also returns the queue, agent and other object names that the user typed, so that a "not found"
 /// error can suggest a similar name.
 pub fn read() -> (Args, Vec<(NamedObjectKind, String)>) {
-    let matches =
-        command().try_get_matches().unwrap_or_else(|error| with_standard_names(error).exit());
+    // Adding the examples takes longer than parsing. Only help needs them, which clap returns as an error.
+    let matches = Args::command().try_get_matches().or_else(|_| command().try_get_matches());
+    let matches = matches.unwrap_or_else(|error| with_standard_names(error).exit());
     let names = object_name_args::names(&matches);
     (Args::from_matches(&matches).unwrap_or_else(|error| error.exit()), names)
 }

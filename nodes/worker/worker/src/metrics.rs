@@ -63,7 +63,7 @@ impl WorkerMetrics {
         let certificates = CertificateMetrics::register(&mut registry);
         let worker = registry.sub_registry_with_prefix(PREFIX);
         let build: Family<[(&'static str, String); 2], Gauge> = Family::default();
-        let labels = [("id", id.to_owned()), ("version", env!("CARGO_PKG_VERSION").to_owned())];
+        let labels = [("id", id.to_owned()), ("version", telemetry::release().to_owned())];
         build.get_or_create_owned(&labels).set(1);
         let help = "Always 1. The labels give the worker's ID and release version";
         worker.register("build_info", help, build);

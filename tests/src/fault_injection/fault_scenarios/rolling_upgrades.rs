@@ -6,6 +6,7 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
+use cluster_version::LATEST_VERSION;
 
 use crate::{
     condition_polling::wait_for,
@@ -83,9 +84,9 @@ pub fn upgrade_remaining(
 pub fn finish_upgrade(test_run: &mut FaultTestRun) -> anyhow::Result<FaultEvidence> {
     let before = test_run.cluster.query_until(&["upgrade", "status"], |_| true)?;
     let after = test_run.cluster.query_until(&["upgrade", "finish"], |_| true)?;
-    ensure!(before["rules"] != after["rules"], "the cluster version did not change: {after}");
+    ensure!(after["rules"] == LATEST_VERSION, "the cluster version is not the latest: {after}");
     Ok(FaultEvidence(format!(
-        "the cluster version rose from {} to {}",
+        "the cluster version was {} and is {}",
         before["rules"], after["rules"]
     )))
 }
@@ -99,6 +100,9 @@ pub fn new_features_are_rejected(test_run: &mut FaultTestRun) -> anyhow::Result<
     let before = test_run.cluster.query_until(&["get"], |_| true)?;
     let status = test_run.cluster.query_until(&["upgrade", "status"], |_| true)?;
     let version = status["rules"].as_u64().context("no cluster version")?;
+    if version == u64::from(LATEST_VERSION) {
+        return Ok(FaultEvidence(format!("not run: both releases have cluster version {version}")));
+    }
     let mut requests = vec![if version < CONFIG_VERSION {
         ("documents", apply(test_run, NEW_VERSION_CONFIG)?)
     } else {

@@ -140,8 +140,9 @@ fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
     check_phases(&spans, root)?;
     ensure!(root.attribute("cordboard.tenant") == Some("main"), "{root:#?}");
     ensure!(root.attribute("sip.call_id").is_some(), "{root:#?}");
+    let release = crate::operations::release_version::release_of("cordboard")?;
     for span in &spans {
-        ensure!(span.attribute("service.version") == Some(env!("CARGO_PKG_VERSION")), "{span:#?}");
+        ensure!(span.attribute("service.version") == Some(&release), "{span:#?}");
     }
 
     let by_id = |id: &str| spans.iter().find(|span| span.span == id);

@@ -245,9 +245,10 @@ fn hanging_processes_are_named_even_without_a_quorum() -> anyhow::Result<()> {
 }
 
 #[test]
-#[ignore = "needs the previous release: `make nightly` builds it and sets CORDBOARD_PREVIOUS"]
+#[ignore = "needs an earlier release: `make nightly` builds it and sets CORDBOARD_VERSION_14"]
 fn processes_of_the_previous_release_only_warn() -> anyhow::Result<()> {
-    let previous = env::var_os("CORDBOARD_PREVIOUS").context("CORDBOARD_PREVIOUS is not set")?;
+    let previous =
+        env::var_os("CORDBOARD_VERSION_14").context("CORDBOARD_VERSION_14 is not set")?;
     let store = tempfile::tempdir()?;
     let mut options = DevClusterOptions::with_config(RECORDED_QUEUE);
     options.program = Some(previous.into());

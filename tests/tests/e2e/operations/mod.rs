@@ -8,4 +8,5 @@ mod doctor;
 mod documentation_checks;
 mod first_call_tutorial;
 mod operator_runbooks;
+pub(crate) mod release_version;
 mod slow_network_link;

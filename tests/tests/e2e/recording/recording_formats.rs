@@ -70,9 +70,10 @@ fn kept_recording_is_wav_on_request_and_otherwise_ogg_opus() -> anyhow::Result<(
 }
 
 #[test]
-#[ignore = "needs the previous release: `make nightly` builds it and sets CORDBOARD_PREVIOUS"]
+#[ignore = "needs an earlier release: `make nightly` builds it and sets CORDBOARD_VERSION_14"]
 fn previous_cordctl_decodes_both_formats() -> anyhow::Result<()> {
-    let previous = env::var_os("CORDBOARD_PREVIOUS").context("CORDBOARD_PREVIOUS is not set")?;
+    let previous =
+        env::var_os("CORDBOARD_VERSION_14").context("CORDBOARD_VERSION_14 is not set")?;
     let cordctl = Path::new(&previous).with_file_name("cordctl");
     for format in ["opus", "original"] {
         let (it, details) = record_call(format)?;

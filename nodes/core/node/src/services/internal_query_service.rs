@@ -67,7 +67,7 @@ impl query_server::Query for InternalQueryService {
         Ok(Response::new(SipTraceReply {
             gateways: self.trace_relay.query_gateways(request).await,
             deeds: spans,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: telemetry::release().to_owned(),
         }))
     }
 

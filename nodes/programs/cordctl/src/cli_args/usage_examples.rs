@@ -54,7 +54,7 @@ fn overview() -> Vec<&'static str> {
 }
 
 pub(super) fn for_command(path: &str) -> impl Iterator<Item = &'static str> {
-    /// Each example with its command line. Every start of cordctl searches this once per command.
+    /// Each example with its command line. Building the help searches this once per command.
     static PARSED: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
         let lines = EXAMPLES.iter().flat_map(|text| text.lines());
         lines.map(|line| (line, strip_shell_syntax(line))).collect()

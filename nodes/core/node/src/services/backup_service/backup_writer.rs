@@ -40,7 +40,7 @@ impl DirectoryBackup {
             format: FORMAT,
             cluster: identity.map(|identity| identity.cluster.clone()).unwrap_or_default(),
             at_ms: now_us() / 1_000,
-            release: env!("CARGO_PKG_VERSION").into(),
+            release: telemetry::release().into(),
             rules: directory.cluster_version(),
             directory_version: directory.version(),
             tenants: directory.tenants().cloned().collect(),
