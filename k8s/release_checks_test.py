@@ -91,6 +91,15 @@ class ReleaseChecksTest(unittest.TestCase):
             self.assertIn("database: download", output)
             self.assert_refused(f"first-part +{outcome}")
 
+    def test_part_without_its_data_has_not_run(self) -> None:
+        """It does not fail the other parts, and it does not count as passed."""
+        output = self.run_command("make", "nightly", FIRST_PART="needs_data CORPUS")
+        self.assertNotIn("first-part ended", output)
+        self.assert_refused("first-part +not run, because its data is missing")
+        self.run_command("make", "nightly", succeeds=False, FIRST_PART="needs_data CORPUS", CORPUS="missing")
+        self.run_command("make", "nightly", FIRST_PART="needs_data CORPUS", CORPUS="Makefile")
+        self.assert_released()
+
     def test_skipping_is_explicit_and_printed(self) -> None:
         """A variable in the environment skips nothing."""
         self.assert_refused("SKIP_CHECKS=1", SKIP_CHECKS="1")

@@ -13,6 +13,18 @@ source tests/nightly_parts.sh
 : "${RESULTS:=${CARGO_TARGET_DIR:-target}/nightly}"
 : "${PART_SECONDS_MAX:=$((40 * 60))}"
 
+# The exit status of a part that lacks its data. Automake and Meson use it for a skipped test too.
+NO_DATA=77
+
+# needs_data VARIABLE: ends a part as "not run" unless the variable is set.
+needs_data() {
+    [ -n "${!1:-}" ] || { echo "Not run, because $1 is not set; see tests/README.md."; exit $NO_DATA; }
+    # Each test runs in the folder of its package.
+    local path
+    path=$(realpath --canonicalize-existing "${!1}")
+    export "$1=$path"
+}
+
 # Prints the commit that is checked out. Uncommitted changes add a suffix, so that such a run never allows a release.
 current_commit() {
     local commit
@@ -37,10 +49,11 @@ run_part() {
     outcome=passed
     [ $status = 0 ] || outcome=failed
     [ $status = 0 ] || [ $((SECONDS - started)) -lt "$PART_SECONDS_MAX" ] || outcome=timed-out
+    [ $status != $NO_DATA ] || outcome=no-data
     # The result says nothing about either commit if the sources changed during the run.
     [ "$(current_commit)" = "$commit" ] || commit=${commit%-modified}-modified
     echo "$outcome $commit $((SECONDS - started))" >"$RESULTS/$part"
-    [ $outcome = passed ]
+    [[ $outcome = passed || $outcome = no-data ]]
 }
 
 run_parts() {
@@ -65,6 +78,10 @@ print_results() {
     for part in "$@"; do
         if ! read -r outcome commit seconds 2>/dev/null <"$RESULTS/$part"; then
             printf '%-22s not run\n' "$part"
+            continue
+        fi
+        if [ "$outcome" = no-data ]; then
+            printf '%-22s not run, because its data is missing\n' "$part"
             continue
         fi
         case $commit in

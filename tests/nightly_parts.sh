@@ -4,9 +4,10 @@
 # own, so that they do not count against the time limit of the tests that follow them.
 ALL_PARTS=(
     advisories debug-build lints slow-unit-tests acd-tests simulator-tests rewinds
-    release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14
+    release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14 upgrade-from-15
     campaign-tests history-tests recording-tests chat-load planning-load speech-accuracy other-slow-tests
     fuzz simulation campaign-simulation packaging kubernetes soak-1 soak-2
+    wait-estimate-accuracy forecast-accuracy redaction-corpus mail-corpus recorded-digits
 )
 
 cargo=${CARGO:-cargo}
@@ -21,7 +22,14 @@ RECORDING_TESTS='test(/^recording::/)'
 CHAT_LOAD='test(/^conversations::web_chat::load::/)'
 PLANNING_LOAD='test(/^history::planning_load::/)'
 SPEECH_ACCURACY='test(/^ivr::speech_accuracy::/)'
+PREVIOUS_RELEASE='test(/^history::database_upgrade::previous_release_/)'
+
+# The filters of the tests whose data is not in the repository. Each is a part of its own.
 RECORDED_DIGITS='test(/^ivr::recorded_digits::/)'
+WAIT_ESTIMATES='test(upper_bound_holds_for_nine_in_ten_callers_of_a_bank)'
+FORECASTS='test(forecasts_of_a_real_history_beat_last_week)'
+REDACTION='test(error_rates_of_another_corpus)'
+REAL_EMAILS='test(every_email_of_a_corpus_is_read)'
 
 # earlier_release COMMIT: builds that release without its slow link-time optimisation, and prints the path of its server binary.
 earlier_release() {
@@ -82,8 +90,8 @@ part_lints() {
     "$cargo" nextest run -p media --locked --features media/g729
 }
 
-part_slow_unit_tests() { slow_tests 'not (binary(e2e) or package(=acd) or package(=sim))'; }
-part_acd_tests() { slow_tests 'package(=acd)'; }
+part_slow_unit_tests() { slow_tests "not (binary(e2e) or package(=acd) or package(=sim) or $FORECASTS or $REDACTION or $REAL_EMAILS)"; }
+part_acd_tests() { slow_tests "package(=acd) and not $WAIT_ESTIMATES"; }
 part_simulator_tests() { slow_tests 'package(=sim)'; }
 
 part_rewinds() {
@@ -99,15 +107,27 @@ part_faults() {
 
 part_upgrade_from_4() { upgrade_from "$FORMER"; }
 part_upgrade_from_13() { upgrade_from "$VERSION_13"; }
-part_upgrade_from_14() { upgrade_from "$PREVIOUS"; }
+part_upgrade_from_14() { upgrade_from "$VERSION_14"; }
 
-part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }
-# The recordings of human speakers are not in the repository, so their test runs only if DIGIT_RECORDINGS names them.
-part_speech_accuracy() { slow_tests "binary(e2e) and ($SPEECH_ACCURACY${DIGIT_RECORDINGS:+ or $RECORDED_DIGITS})"; }
-
-part_recording_tests() {
+part_upgrade_from_15() {
     CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
     export CORDBOARD_PREVIOUS
+    faults --former "$CORDBOARD_PREVIOUS"
+    slow_tests "$PREVIOUS_RELEASE"
+}
+
+part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }
+part_speech_accuracy() { slow_tests "binary(e2e) and $SPEECH_ACCURACY"; }
+
+part_wait_estimate_accuracy() { needs_data CALL_LOG; slow_tests "$WAIT_ESTIMATES"; }
+part_forecast_accuracy() { needs_data FORECAST_HISTORY; slow_tests "$FORECASTS"; }
+part_redaction_corpus() { needs_data DIALOGUES; slow_tests "$REDACTION"; }
+part_mail_corpus() { needs_data MAIL_CORPUS; slow_tests "$REAL_EMAILS"; }
+part_recorded_digits() { needs_data DIGIT_RECORDINGS; slow_tests "$RECORDED_DIGITS"; }
+
+part_recording_tests() {
+    CORDBOARD_VERSION_14=$(earlier_release "$VERSION_14")
+    export CORDBOARD_VERSION_14
     slow_tests "binary(e2e) and $RECORDING_TESTS"
 }
 
@@ -115,15 +135,15 @@ part_chat_load() { optimised_tests "$CHAT_LOAD"; }
 part_planning_load() { optimised_tests "$PLANNING_LOAD"; }
 
 part_history_tests() {
-    CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
-    export CORDBOARD_PREVIOUS
-    slow_tests "binary(e2e) and $HISTORY_TESTS and not $PLANNING_LOAD"
+    CORDBOARD_VERSION_14=$(earlier_release "$VERSION_14")
+    export CORDBOARD_VERSION_14
+    slow_tests "binary(e2e) and $HISTORY_TESTS and not ($PLANNING_LOAD or $PREVIOUS_RELEASE)"
 }
 
 part_other_slow_tests() {
     CORDBOARD_VERSION_13=$(earlier_release "$VERSION_13")
-    CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
-    export CORDBOARD_VERSION_13 CORDBOARD_PREVIOUS
+    CORDBOARD_VERSION_14=$(earlier_release "$VERSION_14")
+    export CORDBOARD_VERSION_13 CORDBOARD_VERSION_14
     slow_tests "binary(e2e) and not ($CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $CHAT_LOAD or $SPEECH_ACCURACY or $RECORDED_DIGITS)"
 }
 

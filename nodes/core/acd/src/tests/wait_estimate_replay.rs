@@ -153,9 +153,7 @@ fn replay(events: &[(i64, Event)], learns: bool) -> BTreeMap<(i64, &'static str)
 #[test]
 #[ignore = "needs the call log that CALL_LOG names"]
 fn upper_bound_holds_for_nine_in_ten_callers_of_a_bank() {
-    let Some(path) = std::env::var_os("CALL_LOG") else {
-        return eprintln!("skipped, because CALL_LOG is not set; see docs/wait-estimates.md");
-    };
+    let path = std::env::var_os("CALL_LOG").expect("CALL_LOG is set; see docs/wait-estimates.md");
     // With -f, gzip passes an uncompressed file through.
     let log = Command::new("gzip").arg("-dcf").arg(path).output().expect("gzip is installed");
     assert!(log.status.success(), "{}", String::from_utf8_lossy(&log.stderr));

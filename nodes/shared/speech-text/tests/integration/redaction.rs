@@ -122,7 +122,7 @@ fn error_rates_on_held_out_dialogues_are_those_of_the_manual() {
 #[test]
 #[ignore = "measures a corpus that is not in this repository"]
 fn error_rates_of_another_corpus() {
-    let Ok(path) = std::env::var("DIALOGUES") else { return };
+    let path = std::env::var_os("DIALOGUES").expect("DIALOGUES names the corpus");
     print_rates(&std::fs::read_to_string(path).expect("the corpus can be read"));
 }
 

@@ -10,7 +10,7 @@ use crate::{INBOX, has_notice};
 #[test]
 #[ignore = "needs a folder of e-mails in MAIL_CORPUS"]
 fn every_email_of_a_corpus_is_read() -> io::Result<()> {
-    let mut paths = Vec::from_iter(env::var_os("MAIL_CORPUS").map(PathBuf::from));
+    let mut paths = vec![PathBuf::from(env::var_os("MAIL_CORPUS").expect("MAIL_CORPUS is set"))];
     let (mut counts, started) = (BTreeMap::<String, u32>::new(), Instant::now());
     while let Some(path) = paths.pop() {
         if path.is_dir() {
@@ -30,6 +30,7 @@ fn every_email_of_a_corpus_is_read() -> io::Result<()> {
             labels.chain(email.notices).for_each(|label| *counts.entry(label).or_default() += 1);
         }
     }
+    assert!(!counts.is_empty(), "MAIL_CORPUS has no .eml file");
     eprintln!("{counts:#?} in {:?}", started.elapsed());
     Ok(())
 }

@@ -30,7 +30,7 @@ async fn predictions_hold_for_20_and_200_agents() {
 #[tokio::test]
 #[ignore = "needs a real centre's history"]
 async fn forecasts_of_a_real_history_beat_last_week() {
-    let Ok(path) = std::env::var("FORECAST_HISTORY") else { return };
+    let path = std::env::var_os("FORECAST_HISTORY").expect("FORECAST_HISTORY names the file");
     let text = std::fs::read_to_string(path).expect("the file can be read");
     let rows = text.lines().skip(1).filter_map(|line| line.split_once(','));
     let rows: Vec<_> =
