@@ -18,7 +18,8 @@ export async function assertNoViolations(page, label) {
   // Compiling axe is expensive, and it stays loaded until the page reloads.
   if (!await page.evaluate(() => 'axe' in globalThis)) await page.evaluate(axe);
   const problems = await page.evaluate(async () => {
-    const { violations } = await Reflect.get(globalThis, 'axe').run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'] });
+    // By default, axe also describes every element that passes.
+    const { violations } = await Reflect.get(globalThis, 'axe').run({ resultTypes: ['violations'], selectors: false, runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'] });
     return violations.filter((/** @type {any} */ violation) => ['serious', 'critical'].includes(violation.impact))
       .map((/** @type {any} */ violation) => `${violation.id}: ${violation.nodes.map((/** @type {any} */ node) => node.html).join(' | ')}`);
   });

@@ -39,6 +39,8 @@ export async function visit(browser, address, locale = 'en-GB') {
   await giveEars(context);
   const page = await context.newPage();
   page.on('pageerror', (error) => { throw error; });
+  // A script that fails to load leaves an empty page, which does not say why.
+  page.on('requestfailed', (request) => request.resourceType() === 'script' && console.error(`${request.url()}: ${request.failure()?.errorText}`));
   await page.goto(address);
   return page;
 }

@@ -539,7 +539,17 @@ fn every_small_cluster_converges() {
 
 #[test]
 fn placement_converges_after_random_faults() {
-    for seed in 1..=300_u64 {
+    check_convergence(60);
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; the first seeds check the same invariants"]
+fn placement_converges_after_random_faults_for_more_seeds() {
+    check_convergence(300);
+}
+
+fn check_convergence(seed_count: u64) {
+    for seed in 1..=seed_count {
         let mut rng_state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
         let mut roll = move |sides: u64| {
             rng_state ^= rng_state << 13;

@@ -5,15 +5,26 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::sim_cluster::{InjectedBug, SimCluster};
 
-/// Default number of seeds per run.
+/// The number of seeds in `make nightly`, and in the search for an injected bug.
 const SEEDS: u64 = 200;
+const QUICK_SEEDS: u64 = 50;
 
 #[test]
 fn acknowledged_commands_survive_random_faults() {
+    run_seeds(QUICK_SEEDS);
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; the first seeds check the same invariants"]
+fn acknowledged_commands_survive_random_faults_for_more_seeds() {
+    run_seeds(SEEDS);
+}
+
+fn run_seeds(seed_count: u64) {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seeds = match number("CLUSTER_SEED") {
         Some(seed) => seed..seed + 1,
-        None => 0..number("CLUSTER_SEEDS").unwrap_or(SEEDS),
+        None => 0..number("CLUSTER_SEEDS").unwrap_or(seed_count),
     };
     let mut sums = [0u64; 12];
     let mut more = [0u64; 10];
@@ -78,7 +89,7 @@ fn acknowledged_commands_survive_random_faults() {
     eprintln!(
         "{answered} client operations answered, {unknown} with unknown outcome; {undecided} histories undecided"
     );
-    if seeds >= 100 {
+    if seeds >= QUICK_SEEDS {
         assert!(
             pauses > seeds && changes > seeds && quiesces > seeds && quiesced_crashes > seeds / 10
         );

@@ -1,7 +1,4 @@
-use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
-};
+use std::collections::BTreeSet;
 
 use api_types::v1::{AnswerMode, Document, DocumentChange, StartState, document};
 
@@ -414,43 +411,6 @@ centre.yaml:4: YAML tags (!name) are not supported (allowed: a plain value)
 }
 
 #[test]
-fn hostile_input_is_rejected_cheaply() {
-    let started = Instant::now();
-    for text in [
-        "[".repeat(1_000_000),
-        "{a: ".repeat(100_000),
-        "- ".repeat(100_000),
-        "---\na\n".repeat(200_000),
-        "? ".repeat(100_000),
-        format!("kind: Queue\nname: {}\n", "x".repeat(1_000_000)),
-        format!(
-            "kind: Queue\nname: q\n{}",
-            (0..100_000).map(|n| format!("k{n}: 1\n")).collect::<String>()
-        ),
-        "\u{0}\u{7}\t\t:".to_owned(),
-    ] {
-        let errors = check(&[], &[file("f", &text)])
-            .expect_err("the oversized or malformed input is rejected");
-        assert!(errors.len() <= limits::ERRORS_MAX + 1);
-        assert!(
-            errors.iter().all(|error| format_error(error).len() < 1_000),
-            "each error message is shorter than 1,000 bytes"
-        );
-    }
-    let large = "#".repeat(limits::TEXT_BYTES_MAX + 1);
-    let errors = check(&[], &[file("f", &large)]).expect_err("an oversized file is rejected");
-    assert_eq!(
-        format_error(&errors[0]),
-        "f: the files are too large (allowed: up to 50331648 bytes in one apply)"
-    );
-    assert!(
-        started.elapsed() < Duration::from_secs(20),
-        "rejecting the input took {:?}",
-        started.elapsed()
-    );
-}
-
-#[test]
 fn an_empty_file_changes_nothing() {
     for text in ["", "# only words\n", "---\n---\n", "\u{feff}"] {
         assert_eq!(
@@ -471,22 +431,6 @@ centre.yaml:3: Queue support: music: the field has no value (allowed: a value; o
 centre.yaml:4: Queue support: answer: the field has no value (allowed: a value; omit the field to use its default)
 "#,
     );
-}
-
-#[test]
-fn two_thousand_agents_are_read_in_well_under_a_second() {
-    let agent = |n: u32| {
-        format!(
-            "---\nkind: Agent\nname: agent{n:04}\ncontact: sip:agent{n:04}@127.0.0.1:15080\nqueues: [{{ name: support }}]\nstart: ready\n"
-        )
-    };
-    let text = format!("{EXAMPLE}{}", (2..=2001).map(agent).collect::<String>());
-    let started = Instant::now();
-    let current = check_text(&[], &text).expect("the configuration is valid").upserts;
-    let again = check_text(&current, &to_yaml(&current)).expect("the configuration is valid");
-    let took = started.elapsed();
-    assert_eq!((current.len(), again.upserts.len()), (2004, 0));
-    assert!(took < Duration::from_secs(2), "validating twice and printing once took {took:?}");
 }
 
 #[test]

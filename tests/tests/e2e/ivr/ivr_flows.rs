@@ -107,7 +107,7 @@ fn start_cluster(
 
 #[test]
 fn dtmf_digit_routes_caller_to_chosen_queue() -> anyhow::Result<()> {
-    let (cluster, caller) = start_cluster(1, 1, CONFIG)?;
+    let (cluster, caller) = start_cluster(1, 1, &CONFIG.replace("wait: 5s", "wait: 1s"))?;
     let (call, _) = caller.call(cluster.sip(1), "5002")?;
     caller.wait_for_tone("the greeting", HELLO_HZ.into())?;
     caller.wait_for_tone("the IVR menu prompt after the greeting", CHOOSE_HZ.into())?;

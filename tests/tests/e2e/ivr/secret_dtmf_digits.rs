@@ -4,6 +4,7 @@
 use std::{fs, path::Path, sync::Arc};
 
 use anyhow::{Context as _, ensure};
+use memchr::memmem;
 use tests::{
     condition_polling::wait_for_command,
     phones::test_caller::TestCaller,
@@ -44,7 +45,7 @@ fn contents(folder: &Path) -> anyhow::Result<Vec<u8>> {
 }
 
 fn contains(bytes: &[u8], wanted: &[u8]) -> bool {
-    bytes.windows(wanted.len()).any(|window| window == wanted)
+    memmem::find(bytes, wanted).is_some()
 }
 
 #[test]
@@ -90,9 +91,9 @@ fn card_number_is_never_stored_and_reentered_after_failover() -> anyhow::Result<
     // Returns whether this DTMF digit appears on disk. The Raft log can store a digit in either a
     // `PressDigits` or a `RevealedDigit` protobuf message, so search for both encodings.
     let is_logged = |digit: u8| {
-        let is_revealed =
-            |window: &[u8]| window[..3] == [0x0a, 4, 0xf4] && window[6..] == [0x12, 1, digit];
-        contains(&disks, &[0x10, 1, 0x1a, 1, digit]) || disks.windows(9).any(is_revealed)
+        let is_revealed = |at: usize| disks.get(at + 6..at + 9) == Some(&[0x12, 1, digit]);
+        contains(&disks, &[0x10, 1, 0x1a, 1, digit])
+            || memmem::find_iter(&disks, &[0x0a, 4, 0xf4]).any(is_revealed)
     };
     ensure!(
         ACCOUNT.bytes().all(is_logged),

@@ -355,15 +355,25 @@ impl FailoverSimulation {
 
 #[test]
 fn both_sides_agree_after_failover_at_any_time() {
+    run_seeds(100);
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; the first seeds check the same invariants"]
+fn both_sides_agree_after_failover_at_any_time_for_more_seeds() {
+    run_seeds(400);
+}
+
+fn run_seeds(seed_count: u64) {
     let (mut adopted, mut survived) = (0, 0);
-    for seed in 0..400 {
+    for seed in 0..seed_count {
         let mut simulation = FailoverSimulation::new(seed);
         simulation.run(seed);
         adopted += simulation.adopted.len();
         survived += simulation.survived;
     }
     assert!(
-        adopted > 400 && survived > 400,
+        adopted as u64 > seed_count && u64::from(survived) > seed_count,
         "too few failovers: {adopted} legs were taken over and {survived} survived"
     );
 }

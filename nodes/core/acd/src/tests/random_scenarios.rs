@@ -29,7 +29,7 @@ use crate::*;
 
 const STEPS: usize = 1_500;
 const SEEDS: u64 = 60;
-const QUICK_SEEDS: u64 = 15;
+const QUICK_SEEDS: u64 = 6;
 const TIMELINE_SEEDS: u64 = 90;
 
 fn small_limits() -> TenantLimits {

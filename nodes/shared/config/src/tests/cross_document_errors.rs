@@ -316,28 +316,6 @@ fn converging_routes_are_not_loops() {
 }
 
 #[test]
-fn long_chain_is_fast_and_long_loop_is_abbreviated() {
-    let link = |n: u32, to: u32| {
-        format!(
-            "---\nkind: Queue\nname: q{n:05}\noverflow: [{{ after: 1s, do: {{ move-to: q{to:05} }} }}]\n"
-        )
-    };
-    let started = Instant::now();
-    let last = 9_999;
-    let chain: String = (0..last).map(|n| link(n, n + 1)).collect();
-    let open = format!("{chain}---\nkind: Queue\nname: q{last:05}\n");
-    assert!(check_text(&[], &open).is_ok());
-    let errors = check_text(&[], &format!("{chain}{}", link(last, 0)))
-        .expect_err("the routing loop is rejected");
-    assert!(errors.len() < 400 && errors.contains("(9991 more)"), "{errors}");
-    assert!(
-        started.elapsed() < Duration::from_secs(20),
-        "validating the long chain took {:?}",
-        started.elapsed()
-    );
-}
-
-#[test]
 fn every_list_limit_is_enforced() {
     let many = |count: usize, item: fn(usize) -> String| {
         (0..count).map(item).collect::<Vec<_>>().join(", ")

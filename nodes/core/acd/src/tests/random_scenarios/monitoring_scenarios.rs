@@ -12,7 +12,8 @@ use super::{RandomScenario, STEPS};
 use crate::call_store::{Call, CallLeg, CallState};
 use crate::{CallId, Command, Document, LATEST_VERSION, monitoring};
 
-const SEEDS: u64 = 10;
+const QUICK_SEEDS: u64 = 4;
+const NIGHTLY_SEEDS: u64 = 10;
 
 impl RandomScenario {
     /// Replaces some of the usual commands with monitoring commands, and gives some agents a role.
@@ -88,8 +89,18 @@ impl RandomScenario {
 
 #[test]
 fn invariants_hold_while_supervisors_monitor_calls() {
+    run_seeds(QUICK_SEEDS);
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; the first seeds check the same invariants"]
+fn invariants_hold_while_supervisors_monitor_calls_for_more_seeds() {
+    run_seeds(NIGHTLY_SEEDS);
+}
+
+fn run_seeds(seed_count: u64) {
     let mut modes = BTreeSet::new();
-    for seed in 0..SEEDS {
+    for seed in 0..seed_count {
         eprintln!("seed {seed}");
         let mut scenario = RandomScenario { has_monitoring: true, ..RandomScenario::new(seed) };
         for tenant in [&mut scenario.tenant, &mut scenario.replica] {

@@ -81,11 +81,14 @@ pub(crate) fn free_addresses(count: usize) -> Vec<String> {
 
 pub(crate) async fn wait_until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
     let found = timeout(TEST_TIMEOUT, async {
+        let mut pause = Duration::from_millis(20);
         loop {
             if let Some(found) = check().await {
                 return found;
             }
-            sleep(Duration::from_millis(20)).await;
+            // Most checks open a connection, so constant polling would cost more than the nodes do.
+            sleep(pause).await;
+            pause = (pause * 3 / 2).min(Duration::from_millis(200));
         }
     });
     found.await.unwrap_or_else(|_| panic!("timed out waiting until {what}"))
