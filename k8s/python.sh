@@ -6,7 +6,7 @@ home=${CARGO_TARGET_DIR:-$here/../target}/python
 if ! cmp -s "$here/requirements.txt" "$home/requirements.txt"; then
     rm -rf "$home"
     python3 -m venv "$home"
-    "$home/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"
+    "$home/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement "$here/requirements.txt"
     cp "$here/requirements.txt" "$home/"
 fi
 exec "$home/bin/python" "$@"

@@ -4,7 +4,8 @@
 set -euo pipefail
 copy=${1:+$(realpath -m -- "$1")}
 cd "$(dirname "$0")/.."
-[ -n "$copy" ] || exec cargo deny --config .config/deny.toml check advisories
+deny=$(tests/tool.sh cargo-deny)
+[ -n "$copy" ] || exec "$deny" check --config .config/deny.toml advisories
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -33,4 +34,4 @@ touch "$database/.git/FETCH_HEAD"
 sed "s|^\[advisories\]|&\ndb-path = \"$scratch\"|" .config/deny.toml >"$scratch/deny.toml"
 # --offline also stops Cargo from downloading the crates' manifests.
 cargo fetch --locked --quiet
-cargo deny --offline --config "$scratch/deny.toml" check advisories
+"$deny" --offline check --config "$scratch/deny.toml" advisories

@@ -9,6 +9,8 @@ set -euo pipefail
 if clippy-driver --version >/dev/null 2>&1; then
     RUSTC_WORKSPACE_WRAPPER=$(cd "$(dirname "$0")" && pwd)/rustc.sh
     export RUSTC_WORKSPACE_WRAPPER
+    # Examples in the documentation must be linked as rustc.sh has compiled their crates.
+    export RUSTDOCFLAGS="${RUSTDOCFLAGS:-} -Crelocation-model=static"
 fi
 # rustc's allocator is faster with transparent huge pages.
 export MALLOC_CONF=${MALLOC_CONF:-thp:always,metadata_thp:always}

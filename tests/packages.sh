@@ -46,7 +46,6 @@ if [ "${1:-}" != release ]; then
     [ -x /usr/lib/dovecot/lmtp ] || missing+=(dovecot-lmtpd)
     [ -x /usr/lib/postfix/sbin/master ] || missing+=(postfix)
 fi
-command -v cargo-nextest >/dev/null || need_nextest=1
 if [ ${#missing[@]} -gt 0 ]; then
     sudo=""
     [ "$(id -u)" = 0 ] || sudo=sudo
@@ -71,8 +70,10 @@ if [ ${#missing[@]} -gt 0 ]; then
     $sudo apt-get install -y -qq --no-install-recommends -o Dpkg::Options::=--force-confold "${missing[@]}" >/dev/null
 fi
 [ "${1:-}" != release ] || exit 0
-if [ -n "${need_nextest:-}" ]; then
-    cargo install --locked cargo-nextest
+if ! cargo nextest --version >/dev/null 2>&1; then
+    nextest=$("$(dirname "$0")/tool.sh" cargo-nextest)
+    mkdir -p "${CARGO_HOME:-$HOME/.cargo}/bin"
+    ln --symbolic --force "$nextest" "${CARGO_HOME:-$HOME/.cargo}/bin/"
 fi
 # Install the npm packages of the browser tests and of the web application.
 for folder in "$(dirname "$0")"/{browser,../nodes/desk}; do
@@ -81,5 +82,3 @@ for folder in "$(dirname "$0")"/{browser,../nodes/desk}; do
         cp "$folder/package-lock.json" "$folder/node_modules/installed.json"
     fi
 done
-# cargo-deny is built without optimisation, because compiling it takes longer than all its runs.
-command -v cargo-deny >/dev/null || CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --locked --debug cargo-deny@0.20.2

@@ -13,7 +13,7 @@ flock 9
 if ! cmp -s "$folder/requirements.txt" "$home/requirements.txt"; then
     rm -rf "$home"
     python3 -m venv "$home"
-    "$home/bin/pip" install --quiet --disable-pip-version-check --requirement "$folder/requirements.txt"
+    "$home/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement "$folder/requirements.txt"
     cp "$folder/requirements.txt" "$home/"
 fi
 exec 9>&-

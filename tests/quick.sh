@@ -61,7 +61,8 @@ step "install tools" tests/packages.sh
 [ -z "${checks[dependencies]:-}" ] || step "licences and sources" check_dependencies
 [ -z "${checks[python]:-}" ] || step "Python lints" check_python
 [ -z "${checks[chart]:-}" ] || step "Helm chart and alert rules" check_chart
-[ -z "${checks[javascript]:-}" ] || step "JavaScript lints and tests" check_javascript
+[ -z "${checks[javascript]:-}" ] || step "JavaScript lints" lint_javascript
+[ -z "${checks[javascript]:-}" ] || step "JavaScript tests" test_javascript
 [ ${#packages[@]} -gt 0 ] || exit 0
 
 echo "Changed packages: ${!packages[*]}"
@@ -74,4 +75,4 @@ if [ "$e2e_filter" != "none()" ]; then
 fi
 step "build and clippy" build_and_lint "${selection[@]}"
 filter="not binary(e2e) or $e2e_filter"
-step "run tests" tests/cargo.sh nextest run --profile quick --locked "${selection[@]}" --tests --no-tests=pass -E "$filter"
+step "run tests" with_files_in_memory tests/cargo.sh nextest run --profile quick --locked "${selection[@]}" --tests --no-tests=pass -E "$filter"

@@ -1,11 +1,19 @@
 #!/usr/bin/env bash
-# `make test`: installs the tools, then runs every lint and every test, and prints the time of each step.
+# `make test`: installs the tools, runs every lint and every test, and prints where the time went.
+#
+# The end-to-end tests mostly wait for audio and timers. They therefore start as soon as the programs are built, while
+# the lints and the build of the other tests use the CPU time that they leave (ADR 0149).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/steps.sh
 
 # The benchmarks are the package load-tests and the examples of the other packages. `make nightly` lints them.
 TESTED_PACKAGES=(--workspace --exclude load-tests)
+PROGRAMS=(--bin cordboard --bin cordctl --bin shared-cluster)
+# The tests of these packages only compute, with a simulated clock or none.
+DETERMINISTIC='package(/^(acd|recording|router|sim|simulator|sip|speech-text)$/)'
+target=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}")
+export TIMINGS_FOLDER=$target/timings
 
 install_tools() {
     tests/packages.sh
@@ -17,22 +25,91 @@ install_tools() {
     tests/python.sh servers
 }
 
-check_everything_but_rust() {
-    step "install tools (beside the build)" install_tools
-    step "licences and sources" check_dependencies
-    step "Python lints" check_python
-    step "Helm chart and alert rules" check_chart
-    step "JavaScript lints and tests" check_javascript
+# Has Cargo and nextest record the time of each crate and each test.
+start_timing() {
+    local host
+    host=$(rustc --print host-tuple | tr 'a-z.-' 'A-Z__')
+    rm -rf "$TIMINGS_FOLDER"
+    mkdir -p "$TIMINGS_FOLDER"
+    # A runner is split at spaces, so it is found through PATH.
+    export PATH=$PATH:$PWD/tests "CARGO_TARGET_${host}_RUNNER=timed.sh"
+    export RUSTC_WRAPPER=${RUSTC_WRAPPER:-$PWD/tests/timed.sh}
 }
 
+# print_most_expensive crates | tests
+print_most_expensive() {
+    local file=$TIMINGS_FOLDER/$1.tsv
+    [ -s "$file" ] || return 0
+    printf '\n%7s %7s  The most expensive %s, in seconds. %s has all.\n' CPU wall "$1" "${file#"$PWD"/}"
+    awk -F'\t' '{ printf "%7d %7d  %s\n", $2 + $3, $1, $4 }' "$file" | sort -rn | sed -n 1,10p
+}
+
+finish() {
+    print_most_expensive crates
+    print_most_expensive tests
+    print_timings
+}
+
+work_beside_the_build() {
+    step "  install tools" install_tools
+    step "  Python lints and tests" check_python
+    step "  JavaScript tests" test_javascript
+}
+
+# These steps may get no CPU time for a while, so none of them may depend on a clock.
+work_beside_the_tests() {
+    step "  build the other tests, clippy" build_and_lint "${TESTED_PACKAGES[@]}"
+    step "  licences and sources" check_dependencies
+    step "  Helm chart and alert rules" check_chart
+    step "  JavaScript lints" lint_javascript
+    step "  deterministic tests" run_tests --profile idle -E "$DETERMINISTIC"
+}
+
+# With this list, nextest need not wait for Cargo's lock, which the build of the other tests holds.
+list_end_to_end_tests() {
+    tests/cargo.sh nextest list "${TESTED_PACKAGES[@]}" --test e2e --locked --list-type binaries-only \
+        --message-format json >"$target/e2e-binaries.json"
+}
+
+run_end_to_end_tests() {
+    # shared-cluster hosts the cluster in which the tests lease their tenants.
+    with_files_in_memory "$target/debug/shared-cluster" \
+        tests/cargo.sh nextest run --binaries-metadata "$target/e2e-binaries.json"
+}
+
+run_tests() {
+    with_files_in_memory tests/cargo.sh nextest run "${TESTED_PACKAGES[@]}" --tests --locked "$@"
+}
+
+# Prints its input when that has ended. A full pipe would stop the command that writes it.
+hold_output() { tail --lines=100000; }
+
+if [ "${1:-}" = --beside-the-tests ]; then
+    trap - EXIT
+    work_beside_the_tests
+    exit
+fi
+
+start_timing
+trap finish EXIT
 step "rustfmt" cargo fmt --all --check
 # The build needs a linker, and none of the other tools.
 command -v cc >/dev/null || step "install a C compiler" tests/packages.sh
-# Installing and linting leave a core idle, so they run beside the build. Their output follows the build's.
-check_everything_but_rust 2>&1 | (
+
+# In both pairs, the output of the first command follows that of the second.
+work_beside_the_build 2>&1 | hold_output | (
     trap cat EXIT
-    step "build and clippy" build_and_lint "${TESTED_PACKAGES[@]}" </dev/null
+    step "build the programs" tests/cargo.sh build --locked "${TESTED_PACKAGES[@]}" "${PROGRAMS[@]}" --test e2e </dev/null
 )
-# shared-cluster hosts the cluster in which end-to-end tests lease their tenants.
-step "run tests" "${CARGO_TARGET_DIR:-target}/debug/shared-cluster" \
-    tests/cargo.sh nextest run "${TESTED_PACKAGES[@]}" --tests --locked
+list_end_to_end_tests
+
+# The other tests run even if one of these fails, so that one run shows every failure.
+set +e
+STEP_TIMINGS=$timings tests/idle.sh tests/run.sh --beside-the-tests 2>&1 | hold_output | (
+    trap cat EXIT
+    step "end-to-end tests" run_end_to_end_tests </dev/null
+)
+status=$?
+[ $status -lt 128 ] || exit $status
+step "other tests" run_tests -E "not (binary(e2e) or $DETERMINISTIC)"
+exit $status

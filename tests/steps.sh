@@ -1,6 +1,6 @@
 # Sourced by run.sh and quick.sh: the checks that they share, and the timing of each step.
 
-timings=$(mktemp)
+timings=${STEP_TIMINGS:-$(mktemp)}
 
 stop_at_first_error() (
     set -e
@@ -34,6 +34,20 @@ print_timings() {
 }
 trap print_timings EXIT
 
+# with_files_in_memory COMMAND...: gives tests a temporary folder in memory, if 4 GiB are free there and programs may run
+# from it. Their thousands of syncs then cost nothing, and do not wait for the compiler's writes.
+with_files_in_memory() (
+    read -r free_bytes options < <(findmnt --noheadings --bytes --output AVAIL,OPTIONS /dev/shm | tail -n 1) || true
+    if [[ -z ${CORDBOARD_TESTS_KEEP:-} && ${free_bytes:-0} -ge $((4 << 30)) && $options != *noexec* ]]; then
+        TMPDIR=$(mktemp --directory /dev/shm/cb-XXXX)
+        export TMPDIR
+        trap 'rm -rf "$TMPDIR"' EXIT
+        # PostgreSQL runs as another user.
+        chmod 1777 "$TMPDIR"
+    fi
+    "$@"
+)
+
 check_python() {
     k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
     k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
@@ -50,14 +64,17 @@ check_chart() {
     promtool test rules k8s/alerts*.test.yaml
 }
 
-check_javascript() {
+lint_javascript() {
     npm --prefix tests/browser run --silent lint
     npm --prefix nodes/desk run --silent bundle
+}
+
+test_javascript() {
     npm --prefix tests/browser test --silent
 }
 
 check_dependencies() {
-    cargo deny --config .config/deny.toml check licenses bans sources
+    "$(tests/tool.sh cargo-deny)" check --config .config/deny.toml licenses bans sources
 }
 
 # build_and_lint SELECTION...: builds the programs and tests of the selected packages, and fails on any warning of rustc or clippy.

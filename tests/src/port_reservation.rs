@@ -16,6 +16,8 @@ use nix::fcntl::{Flock, FlockArg};
 const FIRST: u16 = 10_000;
 const BLOCKS: u16 = 8;
 const BLOCK_PORTS: u16 = 2_500;
+/// All runs on a machine lock their ports and networks here, whatever their `TMPDIR`.
+pub(crate) const LOCK_FOLDER: &str = "/tmp/cordboard-tests-ports";
 
 /// A range of ports reserved for one test by a file lock, which is released on drop.
 #[derive(Debug)]
@@ -29,8 +31,8 @@ pub struct ReservedPortRange {
 impl ReservedPortRange {
     /// Reserves a free range of ports. Fails if other running tests hold all ranges.
     pub fn reserve() -> anyhow::Result<Self> {
-        let folder = std::env::temp_dir().join("cordboard-tests-ports");
-        fs::create_dir_all(&folder)?;
+        let folder = std::path::Path::new(LOCK_FOLDER);
+        fs::create_dir_all(folder)?;
         let first_block = u16::try_from(std::process::id() % u32::from(BLOCKS))?;
         for attempt in 0..BLOCKS {
             let block = (first_block + attempt) % BLOCKS;

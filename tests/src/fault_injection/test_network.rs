@@ -29,9 +29,22 @@ pub struct TestNetwork {
 }
 
 impl TestNetwork {
-    /// Creates an empty network. Fails if this host or user cannot create network namespaces.
+    /// Creates an empty network in which the host has an address.
     pub fn new() -> anyhow::Result<Self> {
-        let folder = std::env::temp_dir().join("cordboard-tests-ports");
+        ensure!(
+            std::env::var_os("NEXTEST_TEST_GROUP").is_none_or(|group| group != "@global"),
+            "Chromium aborts its requests when the host's addresses change, so this test must not \
+             run beside a browser; add it to the group `heavy` in .config/nextest.toml"
+        );
+        let net = Self::without_host()?;
+        net.connect_host()?;
+        Ok(net)
+    }
+
+    /// Creates an empty network that the host cannot reach. Fails if this host or user cannot create
+    /// network namespaces.
+    pub fn without_host() -> anyhow::Result<Self> {
+        let folder = std::path::PathBuf::from(crate::port_reservation::LOCK_FOLDER);
         fs::create_dir_all(&folder)?;
         for number in 0..NETWORKS {
             let file = File::create(folder.join(format!("net{number}")))?;
@@ -49,10 +62,15 @@ impl TestNetwork {
     }
 
     fn set_up(&self) -> anyhow::Result<()> {
-        let (hub, host_interface) = (self.name("hub"), self.interface_name("x"));
+        let hub = self.name("hub");
         run(&["ip", "netns", "add", &hub])?;
         run(&["ip", "-n", &hub, "link", "add", "switch", "type", "bridge"])?;
-        run(&["ip", "-n", &hub, "link", "set", "switch", "up"])?;
+        run(&["ip", "-n", &hub, "link", "set", "switch", "up"])
+    }
+
+    fn connect_host(&self) -> anyhow::Result<()> {
+        let hub = self.name("hub");
+        let host_interface = self.interface_name("x");
         run(&[
             "ip",
             "link",

@@ -140,7 +140,7 @@ impl DocCommandShell {
     /// `addresses` are added to the namespace's loopback interface, and the directory `programs` is
     /// put first in `PATH`.
     pub fn open(programs: &Path, addresses: &[&str]) -> anyhow::Result<Self> {
-        let mut net = TestNetwork::new()?;
+        let mut net = TestNetwork::without_host()?;
         net.add_machine("page")?;
         for address in addresses {
             net.add_loopback_address("page", address)?;
@@ -158,7 +158,7 @@ impl DocCommandShell {
         programs: &Path,
         net: Option<TestNetwork>,
     ) -> anyhow::Result<Self> {
-        let dir = tempfile::Builder::new().prefix("cb-page-").tempdir_in("/tmp")?;
+        let dir = super::dev_cluster::short_temp_dir("cb-page-")?;
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
         command
             .current_dir(dir.path())
