@@ -24,7 +24,8 @@ pub fn grpc_service(_: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// A plain `async fn`, with everything that it awaits, is compiled in each crate that awaits it.
 /// With this attribute it is compiled once, in its own crate, and each call allocates once. The
-/// function must not be generic. An argument that it never uses is dropped before the future runs.
+/// function must not be generic. An argument or a field of one that it never uses is dropped before
+/// the future runs, so do not pass it a guard.
 #[proc_macro_attribute]
 pub fn boxed(_: TokenStream, item: TokenStream) -> TokenStream {
     match boxed::expand(parse_macro_input!(item)) {
