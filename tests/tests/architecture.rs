@@ -157,24 +157,20 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "cordboard",
+        "dev-cluster",
         &[
-            "node",
-            "gateway",
-            "desk",
-            "worker",
             "sip",
             "media",
-            "telemetry",
             "proto",
             "mtls",
+            "history-db",
             // This is only for the voice of the demo's simulated caller.
             "audio",
-            // These two are only for the demo's generated history.
+            // This is only for the demo's generated history.
             "config",
-            "history-db",
         ],
     ),
+    ("cordboard", &["node", "gateway", "desk", "worker", "dev-cluster", "telemetry", "mtls"]),
     ("image", &[]),
     ("dev-features", &["cordctl", "desk", "gateway", "media", "node", "worker"]),
     ("fuzz", &["api-types", "cluster-version", "mail", "media", "sip", "smpp"]),

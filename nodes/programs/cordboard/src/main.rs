@@ -7,8 +7,8 @@ mod cli_args;
 mod cli_flags_manual;
 #[cfg(test)]
 mod debian_package_tests;
-mod demo_command;
-mod dev_cluster;
+#[cfg(test)]
+mod dev_cluster_tests;
 mod kubernetes_client;
 mod man_pages;
 #[cfg(test)]
@@ -17,9 +17,6 @@ mod quorum_recovery;
 mod recording_key_command;
 mod renamed_flags;
 mod volume_expansion;
-
-/// Environment variable that makes a child of `cordboard dev` exit when its parent does.
-pub(crate) const EXIT_WITH_PARENT_ENV: &str = "CORDBOARD_WITH_PARENT";
 
 use std::{process::ExitCode, time::Duration};
 
@@ -31,7 +28,7 @@ use tokio::{
     task::LocalSet,
 };
 
-use crate::cli_args::{CordboardCommand, DevCommand, NodeArgs};
+use crate::cli_args::{CordboardCommand, NodeArgs};
 
 /// Number of Tokio threads in a `cordboard worker` process. The second thread lets the worker
 /// answer pings from the cluster nodes while a busy task occupies the first.
@@ -42,7 +39,7 @@ const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 const IMPORT_PARSER_BYTES_MAX: u64 = 320 << 20;
 
 fn main() -> ExitCode {
-    if std::env::var_os(EXIT_WITH_PARENT_ENV).is_some() {
+    if std::env::var_os(dev_cluster::EXIT_WITH_PARENT_ENV).is_some() {
         // Ask the kernel for SIGTERM when the parent exits. An error is ignored, because it only
         // means that this process can outlive a killed parent.
         let _ = nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGTERM);
@@ -110,11 +107,16 @@ fn main() -> ExitCode {
             run_async(1, || recording_key_command::run(&command))
         }
         CordboardCommand::ExpandVolumes(args) => run_async(1, || volume_expansion::run(&args)),
-        CordboardCommand::Demo(args) => run_async(1, || demo_command::run(args, stop_signal())),
-        CordboardCommand::Dev(args) => match args.command {
-            Some(DevCommand::Restart { id, dir }) => run_async(1, || dev_cluster::restart(dir, id)),
-            None => run_async(1, || dev_cluster::run(args)),
-        },
+        CordboardCommand::Demo(args) => {
+            run_async(1, || dev_cluster::run_demo(args, Box::pin(stop_signal())))
+        }
+        CordboardCommand::Dev(args) => {
+            let hooks = dev_cluster::Hooks {
+                stop_signal: || Box::pin(stop_signal()),
+                create_master_key_file: worker::create_master_key_file,
+            };
+            run_async(1, || dev_cluster::run_dev(args, hooks))
+        }
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,

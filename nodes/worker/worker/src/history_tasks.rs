@@ -116,16 +116,6 @@ pub(crate) async fn run_database_task(
     Ok(result.into_inner())
 }
 
-/// Connects to a database once, and creates its schema if it has none.
-///
-/// # Errors
-/// Fails if a worker could not use the database now.
-#[async_macros::boxed]
-pub async fn check_database(url: &str) -> anyhow::Result<()> {
-    Database::open(&parse_url(url)?)?.id().await?;
-    Ok(())
-}
-
 /// Returns the current time in Unix milliseconds.
 pub(crate) fn now_ms() -> u64 {
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();

@@ -48,7 +48,6 @@ pub use mail::is_parser_panic;
 
 pub use crate::{
     email::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode},
-    history_tasks::check_database,
     http_transport::OutboundHttpConfig,
     recordings::{RecordingConfig, create_master_key_file, generate_first_master_key},
     stt::SttConfig,

@@ -57,7 +57,7 @@ fn python(script: &str, folder: &Path) -> Command {
 /// as the REST API returns it.
 fn write_documents(folder: &Path) -> anyhow::Result<()> {
     let mut files = Vec::new();
-    for source in ["docs", "nodes/programs/cordboard/src/dev_cluster"] {
+    for source in ["docs", "nodes/programs/dev-cluster/src/dev_command"] {
         for entry in fs::read_dir(in_repository(source))? {
             let path = entry?.path();
             let texts = match path.extension().and_then(|extension| extension.to_str()) {

@@ -51,7 +51,7 @@ pub(super) fn count(records: &[Record]) -> Vec<IntervalRecord> {
 }
 
 /// Adds generated statistics to those of the tenant `main`.
-pub(in crate::dev_cluster) async fn import(
+pub(in crate::dev_command) async fn import(
     tls: &ClusterTls,
     node: &str,
     rows: &[IntervalRecord],

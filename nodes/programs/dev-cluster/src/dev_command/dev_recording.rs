@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use anyhow::Context as _;
 
-use super::child_processes::Environment;
+use super::{Hooks, child_processes::Environment};
 use crate::cli_args::DevArgs;
 
 /// Name of the default store in `--dir`.
@@ -19,7 +19,7 @@ pub(super) fn is_enabled(dir: &Path, args: &DevArgs) -> bool {
 }
 
 /// Creates the default store and the master key, unless an earlier run has done so.
-pub(super) fn prepare(dir: &Path, args: &DevArgs) -> anyhow::Result<()> {
+pub(super) fn prepare(dir: &Path, args: &DevArgs, hooks: Hooks) -> anyhow::Result<()> {
     if !is_enabled(dir, args) {
         return Ok(());
     }
@@ -30,7 +30,7 @@ pub(super) fn prepare(dir: &Path, args: &DevArgs) -> anyhow::Result<()> {
     }
     let key = dir.join(MASTER_KEY_FILE);
     if !key.exists() {
-        worker::create_master_key_file(&key)?;
+        (hooks.create_master_key_file)(&key)?;
     }
     Ok(())
 }

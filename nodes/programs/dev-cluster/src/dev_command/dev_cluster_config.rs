@@ -197,56 +197,39 @@ async fn apply_files(
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser as _;
-
     use super::*;
-    use crate::cli_args::{Args, CordboardCommand};
-
-    fn parse_dev_args(line: &str) -> Result<DevArgs, clap::Error> {
-        match Args::try_parse_from(line.split_whitespace())?.role {
-            CordboardCommand::Dev(args) => Ok(args),
-            role => panic!("{line} was parsed as {role:?}"),
-        }
-    }
+    use crate::cli_args::parse_dev_args;
 
     #[test]
     fn config_file_replaces_the_demo_configuration() {
         let file = tempfile::NamedTempFile::new().expect("a temporary file is created");
         fs::write(file.path(), "kind: Queue\nname: q\n").expect("the write succeeds");
         let path = file.path().display();
-        let file = load(
-            &parse_dev_args(&format!("cordboard dev --config {path}"))
-                .expect("the arguments parse"),
-        )
-        .expect("the configuration loads");
+        let file = load(&parse_dev_args(&format!("--config {path}")).expect("the arguments parse"))
+            .expect("the configuration loads");
         assert_eq!(file.map(|file| file.text).as_deref(), Some("kind: Queue\nname: q\n"));
-        let both = parse_dev_args(&format!("cordboard dev --config {path} --demo"))
+        let both = parse_dev_args(&format!("--config {path} --demo"))
             .expect_err("--config conflicts with --demo");
         assert_eq!(both.kind(), clap::error::ErrorKind::ArgumentConflict);
     }
 
     #[test]
     fn missing_or_oversized_config_file_is_reported() {
-        let missing = load(
-            &parse_dev_args("cordboard dev --config no/such.yaml").expect("the arguments parse"),
-        )
-        .expect_err("a missing file is rejected");
+        let missing = load(&parse_dev_args("--config no/such.yaml").expect("the arguments parse"))
+            .expect_err("a missing file is rejected");
         assert!(format!("{missing:#}").contains("no/such.yaml"), "{missing:#}");
         let file = tempfile::NamedTempFile::new().expect("a temporary file is created");
         file.as_file().set_len(FILE_BYTES_MAX + 1).expect("the file is extended");
         let path = file.path().display();
-        let huge = load(
-            &parse_dev_args(&format!("cordboard dev --config {path}"))
-                .expect("the arguments parse"),
-        )
-        .expect_err("an oversized file is rejected");
+        let huge = load(&parse_dev_args(&format!("--config {path}")).expect("the arguments parse"))
+            .expect_err("an oversized file is rejected");
         assert!(format!("{huge:#}").contains("the limit is"), "{huge:#}");
     }
 
     #[test]
     fn out_of_range_node_and_gateway_counts_are_rejected() {
         for line in ["--nodes 0", "--nodes 10", "--gateways 0", "--gateways 5"] {
-            assert!(parse_dev_args(&format!("cordboard dev {line}")).is_err(), "{line}");
+            assert!(parse_dev_args(line).is_err(), "{line}");
         }
     }
 }

@@ -246,20 +246,14 @@ fn loopback(port: u16) -> SocketAddr {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser as _;
-
     use super::*;
-    use crate::cli_args::{Args, CordboardCommand};
+    use crate::cli_args::parse_dev_args;
 
     /// First SIP port for these tests, away from the ports that users and other tests use.
     const TEST_SIP_PORT: u16 = 8_600;
 
     fn args(line: &str) -> DevArgs {
-        let line = format!("cordboard dev {line}");
-        match Args::try_parse_from(line.split_whitespace()).expect("the arguments parse").role {
-            CordboardCommand::Dev(args) => args,
-            role => panic!("{line} was parsed as {role:?}"),
-        }
+        parse_dev_args(line).expect("the arguments parse")
     }
 
     #[test]

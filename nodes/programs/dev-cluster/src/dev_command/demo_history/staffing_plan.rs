@@ -24,7 +24,7 @@ const ATTEMPTS: u32 = 150;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Imports the shifts, and announces the newsletter.
-pub(in crate::dev_cluster) async fn import(tls: &ClusterTls, node: &str) -> anyhow::Result<()> {
+pub(in crate::dev_command) async fn import(tls: &ClusterTls, node: &str) -> anyhow::Result<()> {
     let endpoint = Endpoint::from_shared(format!("http://{node}"))?;
     let channel = tls.connect(&endpoint, ExpectedServerIdentity::AnyNode).await?;
     let today = super::now_ms()? / DAY_MS;

@@ -3,6 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use anyhow::{Context as _, bail};
+use history_db::Database;
 use mtls::{ClusterTls, ExpectedServerIdentity};
 use proto::v1::{
     DetachDatabaseRequest, GetStatusRequest, admin_client::AdminClient,
@@ -22,6 +23,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) fn url(dir: &Path, args: &DevArgs) -> Option<String> {
     let default = || dir.join(SQLITE_FILE).display().to_string();
     (!args.no_database).then(|| args.database.clone().unwrap_or_else(default))
+}
+
+/// Connects to the database once, and creates its schema if it has none. Fails if the worker could
+/// not use it now.
+pub(super) async fn check(url: &str) -> anyhow::Result<()> {
+    Database::open(&url.parse().context("invalid --database")?)?.id().await?;
+    Ok(())
 }
 
 /// Waits until every node uses the worker's database, or none if the worker has none. A database

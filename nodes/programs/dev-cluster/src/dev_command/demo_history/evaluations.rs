@@ -14,7 +14,7 @@ use proto::v1::{
 };
 
 use super::{DAY_MS, HOUR_MS, agent_shifts::AGENTS};
-use crate::dev_cluster::demo_config::DEMO_QUALITY;
+use crate::dev_command::demo_config::DEMO_QUALITY;
 
 const EVALUATOR: &str = "petra";
 /// One call of each agent is evaluated in each period of this length.

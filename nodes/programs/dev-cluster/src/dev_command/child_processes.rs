@@ -27,6 +27,8 @@ use super::{
 };
 use crate::{cli_args::DevArgs, demo_command::DemoPorts};
 
+/// Environment variable that makes a child of `cordboard dev` exit when its parent does.
+pub const EXIT_WITH_PARENT_ENV: &str = "CORDBOARD_WITH_PARENT";
 /// Name of the child process that simulates callers and agents. It names the log file and is the
 /// argument of `cordboard dev restart`.
 const DEMO_ID: &str = "demo";
@@ -447,7 +449,7 @@ impl DevProcess {
 
 /// Selects the `--node-flag` arguments that the worker process also needs, such as the SMTP and
 /// text-to-speech settings.
-fn worker_flags(node_flags: &[String]) -> Vec<String> {
+pub fn worker_flags(node_flags: &[String]) -> Vec<String> {
     const PREFIXES: [&str; 11] = [
         "--database",
         "--recording-",
@@ -487,7 +489,7 @@ fn otlp_arguments(args: &DevArgs) -> Vec<String> {
 /// Returns true for an environment variable that children must not inherit, because their command
 /// lines set the same options, or because it could connect them to a production system. The log
 /// filter and the TTS and STT engines are inherited.
-fn is_not_inherited(name: &OsStr) -> bool {
+pub fn is_not_inherited(name: &OsStr) -> bool {
     name.to_str().and_then(|name| name.strip_prefix("CORDBOARD_")).is_some_and(|setting| {
         setting != "LOG"
             && !["TTS_", "SPEECH_", "STT_"].iter().any(|prefix| setting.starts_with(prefix))
@@ -511,7 +513,7 @@ fn spawn<'a>(
     command
         .args(arguments)
         .envs(environment.iter().cloned())
-        .env(crate::EXIT_WITH_PARENT_ENV, "1")
+        .env(EXIT_WITH_PARENT_ENV, "1")
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log)
@@ -531,47 +533,4 @@ fn offset_port(base: u16, offset: u16) -> anyhow::Result<u16> {
             "the RTP port range does not fit: port {base} + {offset} exceeds 65535; lower --rtp-port or --rtp-ports"
         )
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::CommandFactory as _;
-
-    use super::*;
-    use crate::cli_args::Args;
-
-    #[test]
-    fn worker_gets_the_node_flags_that_it_understands() {
-        let flags = strings(&["--cores", "2", "--tts-url", "http://tts", "--secrets=s"]);
-        assert_eq!(worker_flags(&flags), ["--tts-url", "http://tts"]);
-        let command = crate::renamed_flags::command();
-        let [node, worker] = ["node", "worker"]
-            .map(|role| command.find_subcommand(role).expect("the subcommand exists"));
-        for flag in node.get_arguments() {
-            let name = flag.get_long().expect("every flag has a long name");
-            let is_per_process =
-                ["id", "http", "otlp"].contains(&name) || name.starts_with("cluster-");
-            let is_shared = worker.get_arguments().any(|other| other.get_long() == Some(name));
-            for name in flag.get_all_aliases().unwrap_or_default().into_iter().chain([name]) {
-                let is_passed = !worker_flags(&[format!("--{name}=x")]).is_empty();
-                assert_eq!(is_passed, is_shared && !is_per_process, "--{name}");
-            }
-        }
-    }
-
-    #[test]
-    fn children_inherit_only_the_speech_engine_flag_variables() {
-        let command = Args::command();
-        let flags = ["node", "gateway", "desk", "worker"]
-            .map(|role| command.find_subcommand(role).expect("the subcommand exists"));
-        for flag in flags.iter().flat_map(|role| role.get_arguments()) {
-            let is_engine = flag
-                .get_long()
-                .is_some_and(|name| name.starts_with("tts-") || name.starts_with("stt-"));
-            assert_eq!(flag.get_env().map(is_not_inherited), Some(!is_engine), "{flag}");
-        }
-        assert!(
-            !is_not_inherited(OsStr::new("CORDBOARD_LOG")) && !is_not_inherited(OsStr::new("HOME"))
-        );
-    }
 }

@@ -23,10 +23,15 @@ use std::{
 };
 
 use anyhow::{Context as _, bail};
+use futures::future::LocalBoxFuture;
 use nix::fcntl::{Flock, FlockArg};
 
-use crate::{cli_args::DevArgs, demo_command::DemoPorts};
+use crate::{
+    cli_args::{DevArgs, DevCommand},
+    demo_command::DemoPorts,
+};
 use child_processes::DevProcesses;
+pub use child_processes::{EXIT_WITH_PARENT_ENV, is_not_inherited, worker_flags};
 use dev_certificates::DevCertificates;
 use mtls::ClusterTls;
 use port_allocation::DevPorts;
@@ -35,8 +40,26 @@ use proto::v1::{IntervalRecord, SourceFile};
 /// Number of bytes at the end of a log that are searched for its last line.
 const LOG_TAIL_BYTES: usize = 2_048;
 
+/// The functions that `cordboard dev` takes from the server binary.
+#[derive(Debug, Clone, Copy)]
+pub struct Hooks {
+    /// Registers the handlers of SIGINT and SIGTERM, and returns a future that waits for either. It is
+    /// called just before the children start, so that a signal ends the preparations at once.
+    pub stop_signal: fn() -> LocalBoxFuture<'static, ()>,
+    /// Writes a new master key for call recordings to a file, and returns its fingerprint.
+    pub create_master_key_file: fn(&Path) -> anyhow::Result<String>,
+}
+
+/// Runs the cluster, or sends a subcommand to the one that is running.
+pub(crate) async fn run(args: DevArgs, hooks: Hooks) -> anyhow::Result<()> {
+    match &args.command {
+        Some(DevCommand::Restart { id, dir }) => control_socket::request_restart(dir, id).await,
+        None => run_cluster(args, hooks).await,
+    }
+}
+
 /// Runs the cluster until SIGINT or SIGTERM.
-pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
+async fn run_cluster(args: DevArgs, hooks: Hooks) -> anyhow::Result<()> {
     fs::create_dir_all(&args.dir)
         .with_context(|| format!("cannot create the directory {}", args.dir.display()))?;
     let dir = args.dir.canonicalize()?;
@@ -45,9 +68,9 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     let file = dev_cluster_config::load(&args)?;
     orphaned_processes::wait_for_exit(&dir).await?;
     if let Some(url) = &args.database {
-        worker::check_database(url).await?;
+        dev_database::check(url).await?;
     }
-    dev_recording::prepare(&dir, &args)?;
+    dev_recording::prepare(&dir, &args, hooks)?;
     let ports = DevPorts::reserve(&dir, &args)?;
     ports.notices.iter().for_each(|notice| println!("{notice}"));
     let statistics = match dev_database::url(&dir, &args).filter(|_| args.demo) {
@@ -67,15 +90,10 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     let _published = certificates.publish_location(&children.node_endpoints());
     let outcome = tokio::select! {
         outcome = serve(&dir, &args, (file, demo, &statistics), (&mut children, &certificates.admin_tls)) => outcome,
-        () = crate::stop_signal() => Ok(()),
+        () = (hooks.stop_signal)() => Ok(()),
     };
     children.stop().await;
     outcome
-}
-
-/// Asks the `cordboard dev` that runs in `dir` to restart a child that has exited.
-pub(crate) async fn restart(dir: PathBuf, id: String) -> anyhow::Result<()> {
-    control_socket::request_restart(&dir, &id).await
 }
 
 async fn serve(
