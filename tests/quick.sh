@@ -35,7 +35,7 @@ for file in "${changed[@]}"; do
             [[ $file != */Cargo.toml ]] || select_package_of "$file"
             ;;
         k8s/image/*) select_package_of "$file" ;;
-        tests/nightly.sh | Makefile) checks[python]=1 ;;
+        tests/nightly.sh | tests/failed_tests.py | Makefile) checks[python]=1 ;;
         k8s/*.md | tests/README.md | tests/*.sh | tests/sipp/* | tests/load/*.xml | tests/fixtures/*) unchecked+=("$file") ;;
         k8s/* | docs/production.md) checks[python]=1 checks[chart]=1 ;;
         nodes/whisper/* | tests/clients/* | tests/openapi/* | tests/robot/* | tests/servers/* | tests/speech/*) checks[python]=1 ;;

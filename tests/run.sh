@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `make test`: installs the tools, runs every lint and every test, and prints where the time went.
+# `make test`: installs the tools, runs every lint and every test, and prints where the time went and what failed.
 #
 # The end-to-end tests mostly wait for audio and timers. They therefore start as soon as the programs are built, while
 # the lints and the build of the other tests use the CPU time that they leave (ADR 0149).
@@ -48,6 +48,8 @@ finish() {
     print_most_expensive crates
     print_most_expensive tests
     print_timings
+    # CI shows only the last lines. If Python is missing, the run has failed before any test.
+    python3 tests/failed_tests.py "$TIMINGS_FOLDER" || true
 }
 
 work_beside_the_build() {
@@ -62,7 +64,7 @@ work_beside_the_tests() {
     step "  licences and sources" check_dependencies
     step "  Helm chart and alert rules" check_chart
     step "  JavaScript lints" lint_javascript
-    step "  deterministic tests" run_tests --profile idle -E "$DETERMINISTIC"
+    step "  deterministic tests" run_tests deterministic --profile idle -E "$DETERMINISTIC"
 }
 
 # With this list, nextest need not wait for Cargo's lock, which the build of the other tests holds.
@@ -71,14 +73,22 @@ list_end_to_end_tests() {
         --message-format json >"$target/e2e-binaries.json"
 }
 
+# junit_option NAME: prints the option that has nextest write the report NAME.xml. Each run needs its own file, and only a
+# configuration file can name it.
+junit_option() {
+    printf '[profile.default.junit]\npath = "%s"\n' "$TIMINGS_FOLDER/$1.xml" >"$TIMINGS_FOLDER/$1.toml"
+    echo "--tool-config-file=make-test:$TIMINGS_FOLDER/$1.toml"
+}
+
 run_end_to_end_tests() {
     # shared-cluster hosts the cluster in which the tests lease their tenants.
     with_files_in_memory "$target/debug/shared-cluster" \
-        tests/cargo.sh nextest run --binaries-metadata "$target/e2e-binaries.json"
+        tests/cargo.sh nextest run --binaries-metadata "$target/e2e-binaries.json" "$(junit_option e2e)"
 }
 
+# run_tests REPORT NEXTEST-ARGUMENTS...
 run_tests() {
-    with_files_in_memory tests/cargo.sh nextest run "${TESTED_PACKAGES[@]}" --tests --locked "$@"
+    with_files_in_memory tests/cargo.sh nextest run "${TESTED_PACKAGES[@]}" --tests --locked "$(junit_option "$1")" "${@:2}"
 }
 
 # Prints its input when that has ended. A full pipe would stop the command that writes it.
@@ -111,5 +121,5 @@ STEP_TIMINGS=$timings tests/idle.sh tests/run.sh --beside-the-tests 2>&1 | hold_
 )
 status=$?
 [ $status -lt 128 ] || exit $status
-step "other tests" run_tests -E "not (binary(e2e) or $DETERMINISTIC)"
+step "other tests" run_tests other -E "not (binary(e2e) or $DETERMINISTIC)"
 exit $status

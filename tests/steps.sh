@@ -49,9 +49,9 @@ with_files_in_memory() (
 )
 
 check_python() {
-    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
-    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
-    k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s
+    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
+    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
+    k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s tests/*.py
     # The Whisper runtime is not installed for these checks.
     k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" nodes/whisper tests/speech/*.py
     k8s/python.sh -B -m unittest discover --start-directory nodes/whisper --pattern '*_test.py'
