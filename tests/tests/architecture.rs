@@ -2,6 +2,8 @@
 
 #[path = "architecture/module_cycles.rs"]
 mod module_cycles;
+#[path = "architecture/readability.rs"]
+mod readability;
 #[path = "architecture/type_names.rs"]
 mod type_names;
 

@@ -253,7 +253,7 @@ pub(super) fn parse_paths<'a>(
 }
 
 /// Removes each item, field or statement that is marked `#[cfg(test)]`.
-fn without_test_code<'a>(mut rest: &[&'a str]) -> Vec<&'a str> {
+pub(super) fn without_test_code<'a>(mut rest: &[&'a str]) -> Vec<&'a str> {
     let mut kept = Vec::new();
     while let Some(&token) = rest.first() {
         if let Some(item) = rest.strip_prefix(&["#", "[", "cfg", "(", "test", ")", "]"]) {

@@ -164,7 +164,7 @@ fn module_name(message: &str) -> String {
 }
 
 /// Returns the repository's files with these extensions, without build products and packages.
-fn source_files(extensions: &[&str]) -> anyhow::Result<Vec<PathBuf>> {
+pub(super) fn source_files(extensions: &[&str]) -> anyhow::Result<Vec<PathBuf>> {
     let mut folders = vec![super::root()];
     let mut files = Vec::new();
     while let Some(folder) = folders.pop() {
