@@ -49,6 +49,8 @@ for file in "${changed[@]}"; do
             module=${module%/mod}
             e2e_filter+=" or test(/^${module//\//::}::/)" packages[tests]=1
             ;;
+        # The integration tests of the replicas need the whole node.
+        nodes/core/node/*) packages[node]=1 packages[node-server]=1 ;;
         *) select_package_of "$file" ;;
     esac
 done

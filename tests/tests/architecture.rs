@@ -62,28 +62,169 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "node",
         &[
-            "cluster-version",
-            "fair-share",
-            "health",
-            "jobs",
-            "journal",
-            "live-views",
-            "scim",
             "acd",
+            "api-types",
+            "audio",
             "auth",
             "cluster",
+            "cluster-version",
+            "config",
+            "fair-share",
+            "health",
+            "history",
+            "jobs",
+            "journal",
+            "mtls",
+            "proto",
+            "telemetry",
+        ],
+    ),
+    (
+        "node-tasks",
+        &[
+            "acd",
+            "api-types",
+            "audio",
+            "auth",
+            "cluster",
+            "cluster-version",
+            "config",
+            "fair-share",
+            "health",
+            "history",
+            "jobs",
+            "node",
+            "proto",
+            "telemetry",
+        ],
+    ),
+    (
+        "node-api",
+        &["api-types", "auth", "cluster-version", "config", "mtls", "node", "proto", "telemetry"],
+    ),
+    (
+        "node-api-config",
+        &[
+            "acd",
+            "api-types",
+            "audio",
+            "auth",
+            "cluster-version",
+            "config",
+            "mtls",
+            "node",
+            "node-api",
+            "node-tasks",
+            "proto",
+            "simulator",
+        ],
+    ),
+    (
+        "node-api-calls",
+        &[
+            "acd",
+            "api-types",
+            "audio",
+            "auth",
+            "cluster",
+            "cluster-version",
             "config",
             "history",
-            "simulator",
-            "telemetry",
-            "proto",
-            "audio",
             "mtls",
+            "node",
+            "node-api",
+            "node-api-config",
+            "proto",
+            "telemetry",
+        ],
+    ),
+    (
+        "node-api-users",
+        &[
             "api-types",
-            // The `node` crate may use the `worker` crate, but only in integration tests. The test
-            // `node_does_not_link_external_clients` checks that it is not a regular dependency.
-            "worker",
+            "auth",
+            "cluster-version",
+            "config",
+            "live-views",
+            "mtls",
+            "node",
+            "node-api",
+            "node-api-config",
+            "node-tasks",
+            "proto",
+            "scim",
+            "acd",
+        ],
+    ),
+    (
+        "node-api-history",
+        &[
+            "api-types",
+            "auth",
+            "cluster-version",
+            "config",
+            "history",
+            "mtls",
+            "node",
+            "node-api",
+            "node-tasks",
+            "proto",
+            "telemetry",
+        ],
+    ),
+    (
+        "node-api-channels",
+        &[
+            "acd",
+            "api-types",
+            "auth",
+            "cluster-version",
+            "config",
+            "node",
+            "node-api",
+            "node-api-history",
+            "node-tasks",
+            "proto",
+        ],
+    ),
+    (
+        "node-api-cluster",
+        &[
+            "acd",
+            "api-types",
+            "auth",
+            "cluster",
+            "cluster-version",
+            "health",
+            "history",
+            "mtls",
+            "node",
+            "node-api",
+            "node-tasks",
+            "proto",
+            "telemetry",
+        ],
+    ),
+    (
+        "node-server",
+        &[
+            "mtls",
+            "node",
+            "node-api",
+            "node-api-calls",
+            "node-api-channels",
+            "node-api-cluster",
+            "node-api-config",
+            "node-api-history",
+            "node-api-users",
+            "node-tasks",
+            "proto",
+            "acd",
+            "api-types",
+            "config",
             "test-loopback",
+            // This is only for the integration tests, as `node_does_not_link_external_clients` checks.
+            "worker",
         ],
     ),
     (
@@ -172,9 +313,12 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "config",
         ],
     ),
-    ("cordboard", &["node", "gateway", "desk", "worker", "dev-cluster", "telemetry", "mtls"]),
+    (
+        "cordboard",
+        &["node", "node-server", "gateway", "desk", "worker", "dev-cluster", "telemetry", "mtls"],
+    ),
     ("image", &[]),
-    ("dev-features", &["cordctl", "desk", "gateway", "media", "node", "worker"]),
+    ("dev-features", &["cordctl", "desk", "gateway", "media", "node-server", "worker"]),
     ("fuzz", &["api-types", "cluster-version", "mail", "media", "sip", "smpp"]),
     ("load-tests", &["history-db", "mtls", "proto", "tests"]),
     ("sim", &["node", "cluster", "acd", "journal", "proto", "sip", "api-types"]),
@@ -414,7 +558,7 @@ fn replaceable_crates_are_used_by_one_package() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Checks that the `node` crate does not depend on client libraries for external services, such as
+/// Checks that the node role does not depend on client libraries for external services, such as
 /// HTTP, SMTP and object storage. Those libraries belong to workers, so that a deployment with
 /// separate worker processes keeps their crashes away from the Raft replicas.
 #[test]
@@ -422,7 +566,7 @@ fn node_does_not_link_external_clients() -> anyhow::Result<()> {
     let forbidden =
         ["worker", "speech", "reqwest", "lettre", "object_store", "object-storage", "jsonwebtoken"];
     let packages = packages()?;
-    let (mut unvisited, mut visited) = (vec!["node".to_owned()], BTreeSet::new());
+    let (mut unvisited, mut visited) = (vec!["node-server".to_owned()], BTreeSet::new());
     while let Some(name) = unvisited.pop() {
         let Some(package) = packages.iter().find(|package| package.name == name) else { continue };
         for used in package.dependencies("dependencies") {

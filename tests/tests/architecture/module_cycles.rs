@@ -25,6 +25,9 @@ pub(super) type ImportedPath<'a> = (Vec<&'a str>, &'a str);
 fn large_crates_have_no_module_cycles() -> anyhow::Result<()> {
     for folder in [
         "nodes/core/node/src",
+        "nodes/core/tasks/src",
+        "nodes/core/api/common/src",
+        "nodes/core/api/config/src",
         "gateway/gateway/src",
         "cluster/src",
         "nodes/shared/config/src",

@@ -12,17 +12,19 @@ use crate::{
 
 /// Cluster-wide storage for the audio files of prompts and voicemails.
 #[derive(Clone)]
-pub(crate) struct AudioStore {
-    pub(crate) local_files: LocalAudioFiles,
-    pub(crate) shards: ShardRouter,
+pub struct AudioStore {
+    /// The audio files on this node's disk.
+    pub local_files: LocalAudioFiles,
+    /// Reaches the other nodes and the shards' leaders.
+    pub shards: ShardRouter,
     /// The object store for voicemails.
-    pub(crate) object_store: VoicemailObjectStore,
+    pub object_store: VoicemailObjectStore,
 }
 
 impl AudioStore {
     /// Stores an audio file on this node and on one other node, if there is one. Returns the file's
     /// name.
-    pub(crate) async fn save(&self, bytes: Vec<u8>) -> Result<String, String> {
+    pub async fn save(&self, bytes: Vec<u8>) -> Result<String, String> {
         let (local_files, copy) = (self.local_files.clone(), bytes.clone());
         let written = spawn_blocking(move || local_files.write(&copy)).await;
         let name = written
@@ -41,7 +43,7 @@ impl AudioStore {
     }
 
     /// Reads an audio file from the local disk, or else from the object store.
-    pub(crate) async fn read_local(&self, name: &str) -> Option<Vec<u8>> {
+    pub async fn read_local(&self, name: &str) -> Option<Vec<u8>> {
         let (local_files, owned_name) = (self.local_files.clone(), name.to_owned());
         match spawn_blocking(move || local_files.read(&owned_name)).await.ok().flatten() {
             None if self.object_store.is_enabled() && is_audio_hash(name) => {
@@ -58,7 +60,7 @@ impl AudioStore {
     }
 
     /// Reads an audio file locally, or else from another node.
-    pub(crate) async fn find(&self, name: &str) -> Option<Vec<u8>> {
+    pub async fn find(&self, name: &str) -> Option<Vec<u8>> {
         match self.read_local(name).await {
             Some(bytes) => Some(bytes),
             None => self.fetch(name).await,
@@ -78,7 +80,7 @@ impl AudioStore {
     }
 
     /// Returns the audio's duration in milliseconds, or `None` if no node has it.
-    pub(crate) async fn length_ms(&self, name: &str) -> Option<u64> {
+    pub async fn length_ms(&self, name: &str) -> Option<u64> {
         let (local_files, owned_name) = (self.local_files.clone(), name.to_owned());
         let bytes = match spawn_blocking(move || local_files.size(&owned_name)).await.ok().flatten()
         {
@@ -92,7 +94,7 @@ impl AudioStore {
 
     /// Concatenates the parts of a voicemail into one file. Returns `None` if a part is currently
     /// unavailable.
-    pub(crate) async fn concatenate(&self, parts: &[String]) -> Option<Vec<u8>> {
+    pub async fn concatenate(&self, parts: &[String]) -> Option<Vec<u8>> {
         let mut samples = Vec::new();
         for part in parts {
             samples.extend_from_slice(audio::parse_stored_wav(&self.find(part).await?)?.samples());

@@ -10,21 +10,21 @@ use tokio_stream::StreamExt as _;
 use tonic::{Code, Response, Status, transport::Channel};
 
 /// Maximum size of a stored audio file in bytes, which is ten minutes of audio.
-pub(crate) const STORED_BYTES_MAX: usize = 600 * 8_000 * 2 + 1_024;
+pub const STORED_BYTES_MAX: usize = 600 * 8_000 * 2 + 1_024;
 const CHUNK_BYTES: usize = 256 << 10;
 /// Timeout for transferring an audio file to or from another node.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An audio file as the response to a gRPC request.
-pub(crate) type AudioChunkStream =
-    Pin<Box<dyn Stream<Item = Result<AudioFileChunk, Status>> + Send>>;
+pub type AudioChunkStream = Pin<Box<dyn Stream<Item = Result<AudioFileChunk, Status>> + Send>>;
 
-pub(crate) fn audio_response(file: &[u8]) -> Response<AudioChunkStream> {
+/// Streams a file in chunks.
+pub fn audio_response(file: &[u8]) -> Response<AudioChunkStream> {
     Response::new(Box::pin(stream::iter(split_chunks(file).into_iter().map(Ok))))
 }
 
 /// Reads a whole audio file of at most `bytes_max` bytes from a stream.
-pub(crate) async fn collect_chunks(
+pub async fn collect_chunks(
     mut chunks: impl Stream<Item = Result<AudioFileChunk, Status>> + Unpin,
     bytes_max: usize,
 ) -> Result<Vec<u8>, Status> {

@@ -188,7 +188,7 @@ impl ConfigDistributor {
 /// A copy of the configuration, tenant list and cluster version from the cluster directory, for
 /// distribution to the tenants.
 #[derive(Clone)]
-pub(crate) struct ConfigSnapshot {
+pub struct ConfigSnapshot {
     is_bootstrapped: bool,
     cluster_version: u32,
     tenants: Vec<TenantRow>,
@@ -245,7 +245,7 @@ async fn ensure_tenant_exists(
 /// # Errors
 ///
 /// Fails if no leader responds in time.
-pub(crate) async fn configure(
+pub async fn configure(
     shards: &ShardRouter,
     snapshot: &ConfigSnapshot,
     row: &TenantRow,
@@ -461,7 +461,7 @@ pub(crate) async fn propose(
 ///
 /// # Errors
 /// Fails if no leader responds in time.
-pub(crate) async fn fetch_directory(
+pub async fn fetch_directory(
     shards: &ShardRouter,
     filter: GetDocumentsRequest,
     wait: Duration,
@@ -492,7 +492,7 @@ pub(crate) async fn fetch_directory(
 /// # Errors
 ///
 /// Fails if no leader responds in time.
-pub(crate) async fn config_version(
+pub async fn config_version(
     shards: &ShardRouter,
     tenant: u32,
     wait: Duration,

@@ -21,7 +21,7 @@ use proto::v1::{
 };
 use tokio::task::spawn_blocking;
 
-pub(crate) use self::inventory::server_name;
+pub use self::inventory::server_name;
 use crate::{
     directory::Directory, grpc_metadata::call_with_timeout, monotonic_clock::now_ms,
     poll_timer::next_poll, shard_router::ShardRouter, task_dispatcher::TaskDispatcher,
@@ -37,7 +37,7 @@ const EXPORT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// This node's view of all dependencies. Clones share the state.
 #[derive(Clone)]
-pub(crate) struct DependencyHealth {
+pub struct DependencyHealth {
     shards: ShardRouter,
     dispatcher: TaskDispatcher,
     /// The latest reports of the gateways and the other nodes, by process.
@@ -75,7 +75,7 @@ impl DependencyHealth {
 
     /// Returns the status of the dependencies that a tenant may see, or else of all, worst first.
     /// The shared dependencies belong to the default tenant, whose users operate the cluster.
-    pub(crate) async fn statuses(&self, tenant: Option<TenantName<&str>>) -> Vec<DependencyStatus> {
+    pub async fn statuses(&self, tenant: Option<TenantName<&str>>) -> Vec<DependencyStatus> {
         let tenant = tenant.map(TenantName::into_owned);
         let configured = self.configured_dependencies().await;
         let mut reports = self.dispatcher.dependency_reports(false);

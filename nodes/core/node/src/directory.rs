@@ -41,33 +41,35 @@ use auth::{ApiTokenStore, LoginPasswords, NoticesAndWallboards, RevokedSessions,
 use cluster_version::Feature;
 use config::{DocumentStore, PrunableDocuments};
 pub use config_history::ConfigHistory;
-pub(crate) use config_history::{VersionFilter, key_to_proto};
+pub use config_history::{VersionFilter, key_to_proto};
 pub use config_version_cache::{ChangedDocument, ConfigVersionRange};
 pub use directory_snapshot::DirectorySnapshotWriter;
 pub use directory_state_machine::DirectoryStateMachine;
-pub(crate) use flow_drafts::DRAFT_CHANGED;
+pub use flow_drafts::DRAFT_CHANGED;
 pub use gateway_config_view::GatewayConfigRevision;
 use gateway_config_view::{GatewayConfigChangeLog, GatewayConfigPart};
-pub(crate) use idempotency_records::can_resume;
-pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
+pub use idempotency_records::can_resume;
+pub use login_passwords::OPERATOR_REFUSAL;
+pub use login_passwords::is_privileged;
 pub use node_registry::{disk_rejection_reason, removed_node_message};
-pub(crate) use password_links::{INVALID_LINK, link_lifetime_ms};
-pub(crate) use prompt_audio::DEFAULT_LANGUAGE;
+pub use password_links::{INVALID_LINK, link_lifetime_ms};
+pub use prompt_audio::DEFAULT_LANGUAGE;
 pub use prompt_audio::{PendingTtsSynthesis, RequiredPromptAudio};
 use proto::v1::{
     BootstrapCluster, CommandId, ConfigVersion, DatabaseCopy, DirectoryEntry, Document,
     PutDocuments, Rejection, RejectionCode, TimeSpan, directory_entry,
 };
 pub use provisioned_changes::ProvisionedChanges;
-pub(crate) use recording_keys::{RecordingTenant, key_version};
-pub(crate) use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
-pub(crate) use secret_store::SecretAccess;
+pub use recording_keys::{RecordingTenant, key_version};
+pub use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
+pub use secret_store::SecretAccess;
 use staged_config_change::ConfigChangeResult;
 pub use staged_config_change::StagedConfigChange;
-pub(crate) use tenant_registry::RESTORE_MOVE_INCREMENT;
+pub use tenant_registry::RESTORE_MOVE_INCREMENT;
 pub use tenant_registry::{apply_move_step, document_tenant};
-pub(crate) use tombstones::{ErasedAudio, Tombstones};
-pub(crate) use webhook_registry::ConfiguredWebhook;
+pub use tombstones::ErasedAudio;
+pub(crate) use tombstones::Tombstones;
+pub use webhook_registry::ConfiguredWebhook;
 
 /// The replicated state of shard 0: cluster configuration and membership.
 #[derive(Debug, Default, Clone, PartialEq)]
@@ -421,4 +423,4 @@ fn reject(code: RejectionCode, detail: &str) -> Rejection {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

@@ -7,6 +7,7 @@ use std::{
 };
 
 use futures::{Stream, StreamExt as _};
+use proto::v1::{GatewayCheckRequest, GatewayCheckResponse};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -17,12 +18,27 @@ const GATEWAYS_MAX: usize = 1_024;
 const QUEUED_REQUESTS_MAX: usize = 16;
 
 /// A request with an ID, which the gateway repeats in its response.
-pub(crate) trait RelayedRequest: Send + 'static {
+pub trait RelayedRequest: Send + 'static {
+    /// The gateway's answer.
     type Response: Send + 'static;
 
+    /// Gives the request its ID.
     fn with_id(self, id: u64) -> Self;
 
+    /// Returns the ID of the request that a response answers.
     fn id_of(response: &Self::Response) -> u64;
+}
+
+impl RelayedRequest for GatewayCheckRequest {
+    type Response = GatewayCheckResponse;
+
+    fn with_id(self, id: u64) -> Self {
+        Self { id, ..self }
+    }
+
+    fn id_of(response: &GatewayCheckResponse) -> u64 {
+        response.id
+    }
 }
 
 /// A request with the channel for its response.
@@ -32,7 +48,7 @@ type GatewayQueues<R> = BTreeMap<String, mpsc::Sender<PendingRequest<R>>>;
 
 /// Relays one type of request to the gateways connected to this node. Clones share the state.
 #[derive(Clone)]
-pub(crate) struct GatewayRelay<R: RelayedRequest>(Arc<Mutex<GatewayQueues<R>>>);
+pub struct GatewayRelay<R: RelayedRequest>(Arc<Mutex<GatewayQueues<R>>>);
 
 impl<R: RelayedRequest> Default for GatewayRelay<R> {
     fn default() -> Self {
@@ -43,7 +59,7 @@ impl<R: RelayedRequest> Default for GatewayRelay<R> {
 impl<R: RelayedRequest> GatewayRelay<R> {
     /// Registers a gateway until its stream ends or it reconnects. Returns the stream of requests
     /// for it, or fails if too many gateways are connected.
-    pub(crate) fn register(
+    pub fn register(
         &self,
         gateway: String,
         responses: impl Stream<Item = R::Response> + Send + Unpin + 'static,
@@ -66,13 +82,13 @@ impl<R: RelayedRequest> GatewayRelay<R> {
     }
 
     /// Returns the IDs of the registered gateways, each with whether its stream is still open.
-    pub(crate) fn gateways(&self) -> Vec<(String, bool)> {
+    pub fn gateways(&self) -> Vec<(String, bool)> {
         self.queues().iter().map(|(id, queue)| (id.clone(), !queue.is_closed())).collect()
     }
 
     /// Sends a request to a gateway, and waits without a time limit. Returns `None` if the gateway's
     /// stream has ended.
-    pub(crate) async fn ask(&self, gateway: &str, request: R) -> Option<R::Response> {
+    pub async fn ask(&self, gateway: &str, request: R) -> Option<R::Response> {
         let queue = self.queues().get(gateway).cloned()?;
         let (answer, response) = oneshot::channel();
         queue.send((request, answer)).await.ok()?;

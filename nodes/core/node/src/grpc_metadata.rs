@@ -31,16 +31,16 @@ pub const FROM_NODE_HEADER: &str = "cordboard-from-node";
 pub const ROLE_HEADER: &str = "cordboard-role";
 
 /// Maximum gRPC message size. Configurations and lists exceed the default of 4 MiB.
-pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
+pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
 
 /// Sets a boolean metadata key on a request.
-pub(crate) fn set_flag<T>(request: &mut Request<T>, name: &'static str) {
+pub fn set_flag<T>(request: &mut Request<T>, name: &'static str) {
     request.metadata_mut().insert(name, MetadataValue::from_static("1"));
 }
 
 /// Returns the gRPC error with which a follower rejects a request without executing it. The error
 /// names the shard's leader, if known.
-pub(crate) fn not_leader_status(leader: &NotLeader) -> Status {
+pub fn not_leader_status(leader: &NotLeader) -> Status {
     status_with_leader(Code::FailedPrecondition, "this node is not the shard leader", leader)
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn not_leader_status(leader: &NotLeader) -> Status {
 ///
 /// The forwarding node may run an older release that passes this error on to the client. The code
 /// is therefore `Unavailable`, which makes the client try another node.
-pub(crate) fn forwarded_not_leader_status(leader: &NotLeader) -> Status {
+pub fn forwarded_not_leader_status(leader: &NotLeader) -> Status {
     status_with_leader(Code::Unavailable, "a leader election is in progress; try again", leader)
 }
 
@@ -85,7 +85,7 @@ pub(crate) fn is_safe_to_retry(status: &Status) -> bool {
 /// # Errors
 ///
 /// Fails if the request fails or times out.
-pub(crate) async fn call_with_timeout<T>(
+pub async fn call_with_timeout<T>(
     wait: Duration,
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Result<T, Status> {

@@ -27,11 +27,11 @@ use proto::v1::{
 };
 use tonic::Status;
 
-pub(crate) use self::result_cipher::ResultCipher;
+pub use self::result_cipher::ResultCipher;
 use crate::monotonic_clock::now_ms;
 
 /// The size of the largest encrypted result or response that the directory stores.
-pub(crate) const RESULT_BYTES_MAX: usize = 8 << 10;
+pub const RESULT_BYTES_MAX: usize = 8 << 10;
 /// How long after the first attempt a shard is certain to recognise a repeated command. The margin
 /// allows for the difference between the nodes' clocks.
 const COMMAND_WINDOW_MS: u64 = SENDER_IDLE_MS - 600_000;
@@ -45,7 +45,7 @@ pub(crate) type TaskRecorder =
     Box<dyn Fn() -> BoxFuture<'static, Result<(), Status>> + Send + Sync>;
 
 /// One run of a request's handler.
-pub(crate) struct Attempt {
+pub struct Attempt {
     /// The record as it was when the attempt began.
     record: IdempotencyRecord,
     cipher: Arc<ResultCipher>,
@@ -55,13 +55,13 @@ pub(crate) struct Attempt {
 
 /// What an attempt has done so far.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Progress {
+pub struct Progress {
     /// The number of commands, entries and tasks that have not certainly been rejected.
-    pub(crate) possible_effects: usize,
+    pub possible_effects: usize,
     /// True if a shard has answered a command, which also reveals the outcome of earlier attempts.
-    pub(crate) has_command_outcome: bool,
+    pub has_command_outcome: bool,
     /// True if a command was not submitted, because the shard may have forgotten an earlier attempt.
-    pub(crate) is_too_late: bool,
+    pub is_too_late: bool,
     has_recorded_task: bool,
     /// The number of submitted commands of each kind.
     commands: BTreeMap<&'static str, u64>,
@@ -71,13 +71,14 @@ pub(crate) struct Progress {
 
 impl Progress {
     /// Returns the progress to assume for a handler that recognises a repetition by its `request_id`.
-    pub(crate) fn untracked() -> Self {
+    pub fn untracked() -> Self {
         Self { possible_effects: 1, has_command_outcome: true, ..Self::default() }
     }
 }
 
 impl Attempt {
-    pub(crate) fn new(
+    /// Starts an attempt on behalf of the request that `record` describes.
+    pub fn new(
         record: IdempotencyRecord,
         cipher: Arc<ResultCipher>,
         record_task: TaskRecorder,
@@ -86,7 +87,7 @@ impl Attempt {
     }
 
     /// Runs a handler as this attempt.
-    pub(crate) async fn run<T>(self, handler: impl Future<Output = T>) -> (T, Progress) {
+    pub async fn run<T>(self, handler: impl Future<Output = T>) -> (T, Progress) {
         let attempt = Arc::new(self);
         let output = CURRENT.scope(Some(Arc::clone(&attempt)), handler).await;
         let progress = attempt.progress().clone();
@@ -103,35 +104,35 @@ impl Attempt {
 }
 
 /// Returns whether an earlier attempt has run the request. The first attempt's ID is the seed.
-pub(crate) const fn is_resumed(record: &IdempotencyRecord) -> bool {
+pub const fn is_resumed(record: &IdempotencyRecord) -> bool {
     record.attempt != record.seed
 }
 
 /// Returns the sender ID for the commands of a request that begins now. All requests of one minute
 /// share it, because a shard has room for few senders and forgets each after an idle hour.
-pub(crate) fn command_sender() -> u64 {
+pub fn command_sender() -> u64 {
     (1 << 63) | (now_ms() / 60_000)
 }
 
 /// Makes a future part of the current attempt, also when it is spawned.
-pub(crate) fn inherit<T>(work: impl Future<Output = T>) -> impl Future<Output = T> {
+pub fn inherit<T>(work: impl Future<Output = T>) -> impl Future<Output = T> {
     CURRENT.scope(current(), work)
 }
 
 /// Runs work that every attempt may repeat, because it only reads or recognises its own repetition.
-pub(crate) async fn repeatable<T>(work: impl Future<Output = T>) -> T {
+pub async fn repeatable<T>(work: impl Future<Output = T>) -> T {
     note_possible_effect();
     CURRENT.scope(None, work).await
 }
 
 /// Returns a pseudorandom ID that is the same in every attempt.
-pub(crate) fn stable_id() -> Option<u64> {
+pub fn stable_id() -> Option<u64> {
     Some(current()?.derive_id("id"))
 }
 
 /// Stores a result with the handler's next directory entry, unless it is too large. The handler must
 /// return [`saved_result`] instead of proposing that entry again.
-pub(crate) fn save_result<T: Message>(result: &T) -> bool {
+pub fn save_result<T: Message>(result: &T) -> bool {
     let Some(attempt) = current() else { return true };
     let encrypted = attempt.cipher.encrypt(result).filter(|it| it.len() <= RESULT_BYTES_MAX);
     let is_saved = encrypted.is_some();
@@ -140,7 +141,7 @@ pub(crate) fn save_result<T: Message>(result: &T) -> bool {
 }
 
 /// Returns the result that an interrupted attempt has committed.
-pub(crate) fn saved_result<T: Message + Default>() -> Result<Option<T>, Status> {
+pub fn saved_result<T: Message + Default>() -> Result<Option<T>, Status> {
     let Some(attempt) = current().filter(|attempt| attempt.record.has_committed) else {
         return Ok(None);
     };

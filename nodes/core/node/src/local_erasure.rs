@@ -36,7 +36,7 @@ const OVERLOADED: &str = "the node is starting or overloaded";
 
 /// Searches and erases the personal data on this node's disk. Clones share the state.
 #[derive(Clone)]
-pub(crate) struct LocalErasure {
+pub struct LocalErasure {
     queries: LocalReplicaQueries,
     records: RecordStore,
     audio_files: LocalAudioFiles,
@@ -78,7 +78,7 @@ impl LocalErasure {
     }
 
     /// Finds the calls whose records on this node contain a phone number.
-    pub(crate) async fn find(&self, search: NumberSearch) -> anyhow::Result<FoundCalls> {
+    pub async fn find(&self, search: NumberSearch) -> anyhow::Result<FoundCalls> {
         let guard = Arc::clone(&self.search_lock).lock_owned().await;
         let name = search.tenant.clone();
         let number = move |directory: &Directory| {
@@ -101,7 +101,7 @@ impl LocalErasure {
 
     /// Waits until this node's directory has a tombstone, and returns all of that tenant's
     /// tombstones up to it.
-    pub(crate) async fn tombstones_until(&self, id: u64) -> anyhow::Result<Vec<Arc<Tombstone>>> {
+    pub async fn tombstones_until(&self, id: u64) -> anyhow::Result<Vec<Arc<Tombstone>>> {
         let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         loop {
             let tombstones = self.tombstones().await.unwrap_or_default();
@@ -115,7 +115,7 @@ impl LocalErasure {
     }
 
     /// Waits until this node has applied a tombstone and all earlier ones of its tenant.
-    pub(crate) async fn wait_for(&self, id: u64) -> anyhow::Result<()> {
+    pub async fn wait_for(&self, id: u64) -> anyhow::Result<()> {
         let own = self.tombstones_until(id).await?;
         let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         loop {

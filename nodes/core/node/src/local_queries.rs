@@ -17,7 +17,7 @@ mod stats_query;
 use api_types::TenantName;
 use api_types::erasure::PersonNumber;
 use audio_sync_status::AudioSyncStatus;
-pub(crate) use campaign_queries::TenantDialDemand;
+pub use campaign_queries::TenantDialDemand;
 use ended_calls::ended_call_info;
 use history::{RecordChunk, RecordStore, source_shard, statistics_shard};
 pub(crate) use live_update_stream::DeskUpdateStream;
@@ -129,7 +129,7 @@ impl LocalReplicaQueries {
     ///
     /// # Errors
     /// Returns a leader hint if this node is not the leader.
-    pub(crate) async fn read_directory_as_leader<T: Send + 'static>(
+    pub async fn read_directory_as_leader<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Directory) -> T + Send + 'static,
     ) -> Result<T, NotLeader> {
@@ -138,7 +138,7 @@ impl LocalReplicaQueries {
     }
 
     /// Reads this node's replica of the cluster directory (shard 0), which may be stale.
-    pub(crate) async fn read_local_directory<T: Send + 'static>(
+    pub async fn read_local_directory<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Directory) -> T + Send + 'static,
     ) -> Option<T> {
@@ -146,12 +146,12 @@ impl LocalReplicaQueries {
     }
 
     /// Returns the configuration in this node's replica of the directory, which may be stale.
-    pub(crate) async fn document_store(&self) -> Option<Arc<config::DocumentStore>> {
+    pub async fn document_store(&self) -> Option<Arc<config::DocumentStore>> {
         self.read_local_directory(|directory| Arc::clone(directory.document_store())).await
     }
 
     /// Sets the state of the export to the history database, which `describe` reports.
-    pub(crate) fn set_history_status(&self, status: Option<HistoryExportStatus>) {
+    pub fn set_history_status(&self, status: Option<HistoryExportStatus>) {
         self.history_status.send_replace(status);
     }
 
@@ -161,7 +161,7 @@ impl LocalReplicaQueries {
     }
 
     /// Returns the Raft status of each local replica by shard, or `None` if the node is overloaded.
-    pub(crate) async fn replica_statuses(&self) -> Option<BTreeMap<u32, cluster::RaftGroupStatus>> {
+    pub async fn replica_statuses(&self) -> Option<BTreeMap<u32, cluster::RaftGroupStatus>> {
         let statuses = self.read_all_cores(|core| {
             let shards = core.host().shards();
             shards.filter_map(|shard| Some((shard, core.host().status(shard)?))).collect::<Vec<_>>()
@@ -170,7 +170,7 @@ impl LocalReplicaQueries {
     }
 
     /// Returns a shard's Raft term as known to this node.
-    pub(crate) async fn term_of(&self, shard: u32) -> u64 {
+    pub async fn term_of(&self, shard: u32) -> u64 {
         let term =
             self.read_local(shard, move |core| core.host().status(shard).map(|status| status.term));
         term.await.flatten().unwrap_or_default()
@@ -327,7 +327,7 @@ impl LocalReplicaQueries {
     ///
     /// # Errors
     /// Returns a leader hint if this node is not the leader.
-    pub(crate) async fn read_as_leader<T: Send + 'static>(
+    pub async fn read_as_leader<T: Send + 'static>(
         &self,
         shard: u32,
         read: impl FnOnce(&ShardCore) -> T + Send + 'static,
@@ -464,7 +464,7 @@ impl LocalReplicaQueries {
 
     /// Returns the audio file names of all voicemails of the tenants on this node, or `None` if the
     /// node is overloaded.
-    pub(crate) async fn voicemail_audio_names(&self) -> Option<BTreeSet<String>> {
+    pub async fn voicemail_audio_names(&self) -> Option<BTreeSet<String>> {
         let file_names = self.read_all_cores(|core| {
             let tenants: Vec<_> =
                 core.host().shards().filter_map(|shard| core.tenants(shard)).collect();
@@ -480,7 +480,7 @@ impl LocalReplicaQueries {
 
     /// Returns the SIP addresses of the gateways that serve a tenant, or `None` if this node does
     /// not host the tenant.
-    pub(crate) async fn gateways_of(&self, tenant: u32) -> Option<Vec<String>> {
+    pub async fn gateways_of(&self, tenant: u32) -> Option<Vec<String>> {
         let local = self.read_all_cores(move |core| {
             let mut hosts = core.host().shards().filter_map(|shard| core.tenants(shard));
             hosts.find_map(|tenants| tenants.active(tenant).map(acd::Tenant::gateway_addresses))
@@ -596,7 +596,7 @@ fn shard_info(
 }
 
 /// Returns whether a configuration document matches the request's kind and name filters.
-pub(crate) fn matches_filter(document: &Document, params: &GetDocumentsRequest) -> bool {
+pub fn matches_filter(document: &Document, params: &GetDocumentsRequest) -> bool {
     let GetDocumentsRequest { kind, name } = params;
     (kind.is_empty() && name.is_empty())
         || DocumentKind::of(document).is_some_and(|(known, document_name)| {

@@ -11,7 +11,7 @@ use std::{
 };
 
 /// The length of a day without a change of daylight saving time, in milliseconds.
-pub(crate) const DAY_MS: u64 = 24 * 3_600_000;
+pub const DAY_MS: u64 = 24 * 3_600_000;
 
 /// Sets how quickly the monotonic clock converges on the system clock. A value of 10 makes it run
 /// 10% faster or slower until the two agree.

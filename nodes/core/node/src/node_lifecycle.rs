@@ -1,13 +1,13 @@
-//! Runs a node from start to stop. It opens the disk (`node_startup.rs`), starts the shard threads
-//! (`shard_threads.rs`), background tasks (`background_tasks.rs`) and gRPC server
-//! (`grpc_server.rs`, `grpc_connections.rs`), and transfers leadership before it exits.
+//! Starts and stops a node. It opens the disk (`node_startup.rs`), starts the shard threads
+//! (`shard_threads.rs`) and background tasks (`background_tasks.rs`), and prepares the internal gRPC
+//! services (`internal_routes.rs`) for the server (`grpc_connections.rs`).
 
 mod background_tasks;
 mod grpc_connections;
-mod grpc_server;
+mod internal_routes;
 mod shard_threads;
 
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use audio::LocalAudioFiles;
@@ -16,22 +16,24 @@ use cluster::{peer_transport::PeerClient, replica_placement::PlacementLimits};
 use futures::future::LocalBoxFuture;
 use history::RecordStore;
 use mtls::AccessRole;
+use proto::v1::ExternalServiceRequest;
 use tokio::{
     net::TcpListener,
     runtime::Handle,
-    sync::{oneshot, watch},
+    sync::{mpsc, oneshot, watch},
+    task::JoinSet,
     time::timeout,
 };
+use tonic::service::RoutesBuilder;
 
 use crate::{
     actor::TransferAllLeaderships,
     audio_store::AudioStore,
     call_traces::{CallTraceBuffer, CallTraceExporter},
+    cluster_join::NodeRejected,
     cluster_members::ClusterMembers,
-    conversation_hub::ConversationHubs,
     dependency_health::DependencyHealth,
     directory::GatewayConfigRevision,
-    email_delivery::EmailPermits,
     health_server::{HealthServer, MonitoredNode},
     local_erasure::LocalErasure,
     local_queries::LocalReplicaQueries,
@@ -47,73 +49,138 @@ use crate::{
     task_dispatcher::{EmbeddedWorkerStream, TaskDispatcher},
     voicemail_store::VoicemailObjectStore,
 };
-use shard_threads::ShardThreads;
+use shard_threads::{ShardActorEvents, ShardThreads};
+
+pub use grpc_connections::{GrpcServer, GrpcService};
 
 /// Maximum time that a graceful stop waits for each actor's leadership transfers.
 const LEADERSHIP_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The components that the gRPC services and background tasks share. They are dropped before the
-/// shard threads stop.
-struct NodeContext {
+/// The components that the gRPC services and background tasks share. Every clone of them must be
+/// dropped before the shard threads stop.
+pub struct NodeContext {
     own_node: u64,
     members: ClusterMembers,
-    owners: ShardActorMap,
-    records: RecordStore,
+    /// The actor that hosts each replica of this node.
+    pub owners: ShardActorMap,
+    /// The CDRs and events on this node's disk.
+    pub records: RecordStore,
     replicas: ReplicaManager,
-    queries: LocalReplicaQueries,
-    shards: ShardRouter,
+    /// Reads this node's replicas.
+    pub queries: LocalReplicaQueries,
+    /// Reaches the leader of any shard.
+    pub shards: ShardRouter,
     peers: Arc<PeerClient>,
-    directory: watch::Receiver<GatewayConfigRevision>,
+    /// Announces each change of this node's directory replica.
+    pub directory: watch::Receiver<GatewayConfigRevision>,
     membership: watch::Receiver<Arc<MembershipView>>,
-    cluster_state: placement_scheduler::PlacementObservations,
-    limits: PlacementLimits,
-    metrics: Arc<NodeMetrics>,
+    /// What the placement scheduler has last observed about the nodes.
+    pub cluster_state: placement_scheduler::PlacementObservations,
+    /// The limits within which replicas are placed.
+    pub limits: PlacementLimits,
+    /// The metrics of this process.
+    pub metrics: Arc<NodeMetrics>,
     traces: CallTraceBuffer,
-    authenticator: Authenticator,
-    audio_store: AudioStore,
-    email_permits: EmailPermits,
-    erasure: LocalErasure,
-    dispatcher: TaskDispatcher,
-    dependencies: DependencyHealth,
-    conversations: ConversationHubs,
+    /// Checks logins, sessions and tokens against the directory.
+    pub authenticator: Authenticator,
+    /// The audio of prompts and voicemail.
+    pub audio_store: AudioStore,
+    /// Erases personal data from this node's disk.
+    pub erasure: LocalErasure,
+    /// Runs tasks on workers.
+    pub dispatcher: TaskDispatcher,
+    /// The health of the cluster's external dependencies.
+    pub dependencies: DependencyHealth,
     /// The runtime for work that copies, encodes or encrypts bulk data.
-    io_runtime: Handle,
+    pub io_runtime: Handle,
 }
 
-/// Runs a node until `stop` resolves, then transfers its Raft leaderships and shuts down.
-///
-/// `embedded_worker` holds the streams to a worker in the same process. It is empty if all workers
-/// are separate processes.
-///
-/// # Errors
-///
-/// Fails if the node cannot start or the cluster rejects it.
-// An `async fn` is compiled in each crate that awaits it, together with everything that it awaits.
-// Boxing the future here compiles the node once.
-#[inline(never)]
-pub fn run(
-    config: NodeConfig,
-    embedded_worker: Vec<EmbeddedWorkerStream>,
-    stop: LocalBoxFuture<'_, ()>,
-) -> LocalBoxFuture<'_, anyhow::Result<()>> {
-    Box::pin(run_until_stopped(config, embedded_worker, stop))
+/// A node whose replicas are running.
+pub struct Node {
+    /// The components that further services and tasks are built from.
+    pub context: NodeContext,
+    /// The background tasks, which end when the node stops.
+    pub tasks: JoinSet<()>,
+    rejections: mpsc::Receiver<NodeRejected>,
+    http: HealthServer,
+    threads: ShardThreads,
 }
 
-async fn run_until_stopped(
-    config: NodeConfig,
+/// A node that has started, and does not serve gRPC yet.
+pub struct StartedNode {
+    /// The node itself.
+    pub node: Node,
+    /// The bound gRPC port.
+    pub listener: TcpListener,
+    /// The address at which the other nodes reach the port.
+    pub endpoint: String,
+    /// The services for gateways, workers and other nodes. They still lack authorization.
+    pub routes: RoutesBuilder,
+    /// The lookups, e-mails and routing requests of the tenants that this node leads.
+    pub external_requests: mpsc::Receiver<(u32, ExternalServiceRequest)>,
+}
+
+impl Node {
+    /// Opens the disk, joins the cluster and starts the replicas. Returns `None` if `stop` resolves
+    /// before a replica runs.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node cannot start or the cluster rejects it.
+    // An `async fn` is compiled in each crate that awaits it, together with everything that it awaits.
+    #[inline(never)]
+    pub fn start<'a>(
+        config: &'a NodeConfig,
+        embedded_worker: Vec<EmbeddedWorkerStream>,
+        stop: &'a mut LocalBoxFuture<'_, ()>,
+    ) -> LocalBoxFuture<'a, anyhow::Result<Option<StartedNode>>> {
+        Box::pin(start(config, embedded_worker, stop))
+    }
+
+    /// Waits until the cluster rejects this node. Returns `None` if nothing can reject it any more.
+    pub async fn rejection(&mut self) -> Option<NodeRejected> {
+        self.rejections.recv().await
+    }
+
+    /// Hands this node's Raft leaderships to other nodes.
+    pub async fn transfer_leaderships(&self) {
+        if self.context.members.numbers().len() > 1 {
+            transfer_leaderships(&self.context.owners).await;
+        }
+    }
+
+    /// Finishes the node's work while `server` still runs, and then stops everything.
+    pub async fn stop(self, server: GrpcServer) {
+        let Self { context, mut tasks, http, threads, .. } = self;
+        context.dispatcher.close();
+        context.traces.finish().await;
+
+        // End the CDR and event streams cleanly, so that their consumers resume at another node.
+        // Closing the server then aborts the gateways' streams.
+        context.records.end_streams();
+        server.close().await;
+
+        tasks.shutdown().await;
+        http.close().await;
+        drop(context);
+        threads.stop().await;
+    }
+}
+
+async fn start(
+    config: &NodeConfig,
     embedded_worker: Vec<EmbeddedWorkerStream>,
-    stop: impl Future<Output = ()>,
-) -> anyhow::Result<()> {
+    stop: &mut LocalBoxFuture<'_, ()>,
+) -> anyhow::Result<Option<StartedNode>> {
     telemetry::init_log(config.log_format);
-    check_certificate(&config)?;
+    check_certificate(config)?;
     let http = HealthServer::open(config.http).await?;
 
-    let mut stop = pin!(stop);
     let startup = tokio::select! {
-        startup = prepare_startup(&config) => startup?,
+        startup = prepare_startup(config) => startup?,
         // A stop request during startup needs no graceful shutdown, because no shard replica is
         // running yet.
-        () = &mut stop => return Ok(()),
+        () = stop => return Ok(None),
     };
     let NodeStartupState { own_node, members, addresses, boot, disk, join_client, bootstrap } =
         startup;
@@ -133,7 +200,7 @@ async fn run_until_stopped(
     let replicas: Vec<u32> = disk.initial.replicas.iter().map(|row| row.shard).collect();
     let stored = disk.initial.stored.clone();
     let (shard_runtime, events) =
-        shard_threads::start(&config, &members, own_node, disk, boot.disk_id, &metrics, &traces)
+        shard_threads::start(config, &members, own_node, disk, boot.disk_id, &metrics, &traces)
             .await?;
 
     let flush_us = Arc::clone(&boot.flush_us);
@@ -147,43 +214,40 @@ async fn run_until_stopped(
     let replicas =
         ReplicaManager::new(own_node, writer.handle(), owners.clone(), records.clone(), stored);
     let context =
-        NodeContext::new(&config, &shard_runtime, owners, shards, replicas, metrics, traces)?;
+        NodeContext::new(config, &shard_runtime, owners, shards, replicas, metrics, traces)?;
 
     // Attach the embedded worker first, because a task fails immediately if the dispatcher has no
     // worker for it.
     let attach = |stream| context.dispatcher.attach_embedded(stream);
     let embedded_results: Vec<_> = embedded_worker.into_iter().map(attach).collect();
     let joined = JoinTime::default();
-    http.attach(context.monitored_node(&config, Arc::clone(&joined)));
+    http.attach(context.monitored_node(config, Arc::clone(&joined)));
 
     let counters = Arc::clone(counters);
-    let (mut tasks, mut rejections) =
-        background_tasks::spawn(&config, &context, events, join_client, counters, flush_us, joined);
+    let ShardActorEvents { leadership_gained, external_requests } = events;
+    let (mut tasks, rejections) = background_tasks::spawn(
+        config,
+        &context,
+        leadership_gained,
+        join_client,
+        counters,
+        flush_us,
+        joined,
+    );
     for results in embedded_results {
         tasks.spawn_on(results, &context.io_runtime);
     }
-    let server = grpc_server::open(&config, &context, listener, &mut tasks).await?;
+    let routes = internal_routes::build(config, &context, &mut tasks).await?;
     if let Some(collector) = collector {
         tasks.spawn(context.trace_exporter(collector).run());
     }
     if let Some(bootstrap) = bootstrap {
         tasks.spawn(bootstrap.run(context.replicas.clone()));
     }
-    tracing::info!(node = %config.id, endpoint = %addresses.advertise, "node started");
 
-    let rejection = tokio::select! {
-        () = &mut stop => None,
-        rejection = rejections.recv() => rejection,
-    };
-
-    tracing::info!("stopping the node");
-    context.drain().await;
-    server.close().await;
-    tasks.shutdown().await;
-    http.close().await;
-    drop(context);
-    shard_runtime.stop().await;
-    rejection.map_or(Ok(()), |why| Err(why.into()))
+    let node = Node { context, tasks, rejections, http, threads: shard_runtime };
+    let endpoint = addresses.advertise;
+    Ok(Some(StartedNode { node, listener, endpoint, routes, external_requests }))
 }
 
 impl NodeContext {
@@ -218,15 +282,8 @@ impl NodeContext {
                 object_store: VoicemailObjectStore(dispatcher.clone()),
             },
             dependencies: DependencyHealth::new(shards.clone(), dispatcher.clone()),
-            conversations: ConversationHubs::new(
-                shards.clone(),
-                dispatcher.clone(),
-                metrics.conversation_hubs.clone(),
-                io_runtime.clone(),
-            ),
             dispatcher,
             shards,
-            email_permits: EmailPermits::default(),
             owners,
             records: threads.records.clone(),
             queries,
@@ -265,22 +322,6 @@ impl NodeContext {
             members: self.members.clone(),
             channels: self.shards.channels().clone(),
         }
-    }
-
-    /// Hands over or finishes the node's work, while its gRPC server still runs.
-    async fn drain(&self) {
-        if self.members.numbers().len() > 1 {
-            transfer_leaderships(&self.owners).await;
-        }
-
-        // E-mails in progress need their workers, so the dispatcher closes after them.
-        self.email_permits.finish().await;
-        self.dispatcher.close();
-        self.traces.finish().await;
-
-        // End the CDR and event streams cleanly, so that their consumers resume at another node.
-        // Closing the server then aborts the gateways' streams.
-        self.records.end_streams();
     }
 }
 

@@ -208,7 +208,7 @@ fn open_disk(
 }
 
 /// Returns a random number from the operating system.
-pub(crate) fn random_u64() -> anyhow::Result<u64> {
+pub fn random_u64() -> anyhow::Result<u64> {
     getrandom::u64().context("cannot get random bytes from the operating system")
 }
 

@@ -30,7 +30,7 @@ use crate::{
     metrics::cluster_metrics::ClusterMetrics, poll_timer::next_poll, shard_router::ShardRouter,
 };
 
-pub(crate) use cluster_status_view::next_shard;
+pub use cluster_status_view::next_shard;
 pub(crate) use node_polling::describe_nodes;
 
 /// Poll interval while placement changes are in progress.
@@ -48,7 +48,7 @@ const BALANCE_DELAY: Duration = Duration::from_secs(10);
 
 /// The placement scheduler's latest observations of the cluster. Clones share the same state.
 #[derive(Clone, Default)]
-pub(crate) struct PlacementObservations {
+pub struct PlacementObservations {
     state: Arc<Mutex<PlacementObservationState>>,
     /// The number of times that the scheduler has finished polling all nodes.
     polls: Arc<watch::Sender<u64>>,
@@ -79,7 +79,7 @@ impl PlacementObservations {
 
     /// Waits until the scheduler has polled all nodes afresh. Returns false on a timeout, or if
     /// this node does not lead the cluster directory (shard 0).
-    pub(crate) async fn refresh(&self) -> bool {
+    pub async fn refresh(&self) -> bool {
         let mut polls = self.polls.subscribe();
         // Wait until two more polls of the nodes have finished. The first may have started before
         // this request, so its data may be stale.
@@ -97,7 +97,7 @@ impl PlacementObservations {
 
     /// Returns whether this node has polled the other nodes since it became the leader of the
     /// cluster directory (shard 0).
-    pub(crate) fn has_polled(&self) -> bool {
+    pub fn has_polled(&self) -> bool {
         self.with(|state| !state.cluster.shards.is_empty())
     }
 

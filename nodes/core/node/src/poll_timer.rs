@@ -8,7 +8,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// Waits until the next multiple of `interval`. Intervals should be multiples of 250 ms.
-pub(crate) fn next_poll(interval: Duration) -> Sleep {
+pub fn next_poll(interval: Duration) -> Sleep {
     let (origin, now) = (*ORIGIN, Instant::now());
     let passed = now.duration_since(origin).as_nanos().checked_rem(interval.as_nanos());
     sleep_until(now + interval - Duration::from_nanos(passed.unwrap_or(0) as u64))

@@ -47,7 +47,7 @@ pub fn recover(
 }
 
 /// Returns when the journal accounts for a quorum recovery of this node, if there was one.
-pub(crate) async fn move_journal_ahead(folder: &Path, shards: &ShardRouter) {
+pub async fn move_journal_ahead(folder: &Path, shards: &ShardRouter) {
     let marker = folder.join(MARKER);
     if !marker.exists() {
         return;

@@ -135,14 +135,14 @@ fn require_method_scope(scopes: &[String], method: &str) -> Result<(), tonic::St
 
 /// Returns the scopes of the request's API token. An empty list means that no scope limits the
 /// client.
-pub(crate) fn scopes_of<T>(request: &tonic::Request<T>) -> &[String] {
+pub fn scopes_of<T>(request: &tonic::Request<T>) -> &[String] {
     let user = request.extensions().get::<Arc<AuthenticatedUser>>();
     user.map_or(&[], |user| user.token_scopes())
 }
 
 /// Requires all of the `needed` scopes for an action, such as `read voicemail`. The error names the
 /// missing ones.
-pub(crate) fn require_scopes(
+pub fn require_scopes(
     scopes: &[String],
     needed: &[Scope],
     action: &str,
@@ -160,7 +160,7 @@ pub(crate) fn require_scopes(
 }
 
 /// Refuses an action to every API token that has scopes.
-pub(crate) fn require_no_scopes(scopes: &[String], action: &str) -> Result<(), tonic::Status> {
+pub fn require_no_scopes(scopes: &[String], action: &str) -> Result<(), tonic::Status> {
     if scopes.is_empty() {
         return Ok(());
     }
@@ -249,7 +249,7 @@ pub fn may_see_caller_ids<T>(request: &tonic::Request<T>) -> bool {
 }
 
 /// Returns whether the client may see the errors of dependencies.
-pub(crate) fn may_see_dependency_errors<T>(request: &tonic::Request<T>) -> bool {
+pub fn may_see_dependency_errors<T>(request: &tonic::Request<T>) -> bool {
     has_role(request, DEPENDENCY_ERROR_READERS)
 }
 

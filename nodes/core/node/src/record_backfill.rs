@@ -109,7 +109,7 @@ impl RecordBackfill {
 ///
 /// To speed up later calls, it moves the node that had the records to the front of `others` and
 /// removes unresponsive nodes.
-pub(crate) async fn fetch_next_chunk(
+pub async fn fetch_next_chunk(
     channels: &GrpcChannelPool,
     others: &mut Vec<(u64, ClusterMember)>,
     shard: u32,

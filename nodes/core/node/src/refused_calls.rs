@@ -22,7 +22,7 @@ const REPORT_ROWS_MAX: usize = 1_000;
 /// Maximum number of rows in all stored reports.
 const ROWS_MAX: usize = 50_000;
 /// The size of a message that can hold `ROWS_MAX` rows.
-pub(crate) const REPORTS_BYTES_MAX: usize = 32 << 20;
+pub const REPORTS_BYTES_MAX: usize = 32 << 20;
 
 /// The latest report from each run of each gateway, in the order of arrival, newest first. Clones
 /// share the state.

@@ -124,7 +124,7 @@ pub(crate) fn register(registry: &mut Registry) {
 }
 
 /// Counts one request or message that was refused or dropped at a limit.
-pub(crate) fn reached(limit: ResourceLimit) {
+pub fn reached(limit: ResourceLimit) {
     count(limit, 1);
 }
 

@@ -39,9 +39,10 @@ use crate::{
     shard_actor_map::ShardActorMap,
 };
 
-pub(crate) use admin_request_routing::ELECTION_WAIT;
-pub(crate) use audit_log_routing::audit_rejection_status;
-pub(crate) use tenant_transfer::{CHUNK_BYTES, TenantChunkStream, TenantTransferHandler};
+pub use admin_request_routing::ELECTION_WAIT;
+pub use audit_log_routing::audit_rejection_status;
+pub(crate) use tenant_transfer::TenantTransferHandler;
+pub use tenant_transfer::{CHUNK_BYTES, TenantChunkStream};
 
 /// Timeout for one attempt to reach a shard's leader at one node, after which the next node is
 /// tried.
@@ -70,6 +71,15 @@ pub struct ShardUnavailable {
     pub waited_ms: u64,
     /// The reason why the last attempt failed.
     pub detail: String,
+}
+
+impl From<ShardUnavailable> for tonic::Status {
+    fn from(error: ShardUnavailable) -> Self {
+        if error.detail == QUARANTINED {
+            return Self::failed_precondition(error.detail);
+        }
+        Self::unavailable(format!("{error}; run `cordctl shard list` to check the shard leaders"))
+    }
 }
 
 /// Routes commands and queries to the current leader of any shard.
@@ -112,16 +122,18 @@ impl ShardRouter {
         &self.queries
     }
 
-    pub(crate) const fn members(&self) -> &ClusterMembers {
+    /// Returns the nodes that this node knows.
+    pub const fn members(&self) -> &ClusterMembers {
         &self.members
     }
 
-    pub(crate) const fn own_node(&self) -> u64 {
+    /// Returns this node's number.
+    pub const fn own_node(&self) -> u64 {
         self.own_node
     }
 
     /// Returns the members other than this node, each with its number.
-    pub(crate) fn other_members(&self) -> Vec<(u64, ClusterMember)> {
+    pub fn other_members(&self) -> Vec<(u64, ClusterMember)> {
         let mut members = self.members.all();
         members.retain(|(number, _)| *number != self.own_node);
         members

@@ -27,13 +27,13 @@ use proto::v1::{
     Batch, Command, DropTenant, FreezeTenant, InstallTenant, Quarantine, batch, command, document,
 };
 
-pub(crate) use panic_boundary::catch_tenant_panic;
+pub use panic_boundary::catch_tenant_panic;
 pub use panic_boundary::is_tenant_panic;
 use rollback_journal::RollbackJournal;
 pub use tenant_command_batches::TenantBatchOutput;
 use tenant_command_batches::assert_supported_version;
 use tenant_quarantine::RecoveryState;
-pub(crate) use tenant_quarantine::next_recovery;
+pub use tenant_quarantine::next_recovery;
 use tenant_snapshots::SnapshotInProgress;
 
 /// The number of the default tenant, which starts on the shard with the same number.

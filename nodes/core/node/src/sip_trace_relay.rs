@@ -24,7 +24,7 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Collects trace data from every node and its connected gateways, skipping nodes that do not
 /// respond.
-pub(crate) async fn query_all_nodes(
+pub async fn query_all_nodes(
     members: &ClusterMembers,
     channels: &GrpcChannelPool,
     request: SipTraceRequest,

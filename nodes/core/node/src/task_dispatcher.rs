@@ -45,9 +45,9 @@ use tokio::{
 };
 
 pub use self::worker_streams::EmbeddedWorkerStream;
-pub(crate) use self::{
+pub(crate) use self::worker_streams::WorkerStreamHandle;
+pub use self::{
     database_workers::DatabaseAttachment, errors::WorkerTaskError, tts_workers::TtsLanguages,
-    worker_streams::WorkerStreamHandle,
 };
 use self::{worker_requests::RequestQueues, worker_streams::WorkerStream};
 use crate::idempotent_attempt;
@@ -58,7 +58,7 @@ const ATTEMPTS_MAX: usize = 3;
 /// Runs this node's slow and external tasks on workers. Clones share the same workers and
 /// concurrency limits.
 #[derive(Clone)]
-pub(crate) struct TaskDispatcher(Arc<TaskDispatcherInner>);
+pub struct TaskDispatcher(Arc<TaskDispatcherInner>);
 
 struct TaskDispatcherInner {
     state: Mutex<TaskDispatcherState>,
@@ -106,27 +106,27 @@ impl TaskDispatcher {
     }
 
     /// Returns the tracker in which callers record what their tasks' results say about a dependency.
-    pub(crate) fn health(&self) -> &HealthTracker {
+    pub fn health(&self) -> &HealthTracker {
         &self.0.health
     }
 
     /// Returns whether the node is stopping.
-    pub(crate) fn is_closed(&self) -> bool {
+    pub fn is_closed(&self) -> bool {
         self.state().is_closed
     }
 
     /// Returns whether the node is configured to keep voicemail in an object store.
-    pub(crate) fn uses_object_store(&self) -> bool {
+    pub fn uses_object_store(&self) -> bool {
         self.0.store_hash.is_some()
     }
 
     /// Returns whether any worker, embedded or separate, accepts tasks.
-    pub(crate) fn has_worker(&self) -> bool {
+    pub fn has_worker(&self) -> bool {
         self.check(WorkerCapability::Basic, TaskPriority::Live).is_ok()
     }
 
     /// Checks that a worker with this capability is attached, before a task is prepared.
-    pub(crate) fn check(
+    pub fn check(
         &self,
         capability: WorkerCapability,
         priority: TaskPriority,
@@ -154,7 +154,7 @@ impl TaskDispatcher {
     ///
     /// A database task fails with `NotConfigured` only if the cluster has no database. A database
     /// that is down, or whose workers are down, gives a `Temporary` error.
-    pub(crate) fn run<T: WorkerTask>(
+    pub fn run<T: WorkerTask>(
         &self,
         request: impl Into<TaskRequest<T>>,
     ) -> impl Future<Output = Result<T::Output, WorkerTaskError>> {
@@ -166,7 +166,7 @@ impl TaskDispatcher {
 
     /// Runs a task that produces a WAV file, such as text-to-speech, and parses the file. Such a task
     /// names no tenant, so the caller says whose share it uses.
-    pub(crate) async fn run_for_audio<T: WorkerTask<Output = Vec<u8>>>(
+    pub async fn run_for_audio<T: WorkerTask<Output = Vec<u8>>>(
         &self,
         tenant: &str,
         request: impl Into<TaskRequest<T>>,
@@ -179,7 +179,7 @@ impl TaskDispatcher {
 
     /// Runs a task whose type only the caller knows.
     #[async_macros::boxed]
-    pub(crate) async fn dispatch(
+    pub async fn dispatch(
         &self,
         task: Task,
         properties: TaskProperties,

@@ -15,20 +15,20 @@ use crate::{
 
 /// A client for the object store that holds voicemail audio.
 #[derive(Clone)]
-pub(crate) struct VoicemailObjectStore(pub(crate) TaskDispatcher);
+pub struct VoicemailObjectStore(pub(crate) TaskDispatcher);
 
 /// The folder of the object store in which a cluster keeps its voicemail audio. It is the cluster's
 /// ID, or an empty string for the store's top-level folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ObjectStorePrefix(String);
+pub struct ObjectStorePrefix(String);
 
 impl ObjectStorePrefix {
     /// The store's top-level folder, which earlier releases wrote to.
-    pub(crate) const SHARED: Self = Self(String::new());
+    pub const SHARED: Self = Self(String::new());
 
     /// Returns the part of the object store that this cluster uses, or `None` before the cluster is
     /// bootstrapped.
-    pub(crate) fn of(directory: &Directory) -> Option<Self> {
+    pub fn of(directory: &Directory) -> Option<Self> {
         let cluster = directory.identity()?.cluster.clone();
         let has_folder = Feature::VoicemailStoreFolder.is_enabled(directory.cluster_version());
         Some(Self(if has_folder { cluster } else { String::new() }))
@@ -40,11 +40,11 @@ impl ObjectStorePrefix {
 }
 
 /// A listing of the voicemail audio objects under one cluster's prefix in the object store.
-pub(crate) struct VoicemailObjectListing(ObjectList);
+pub struct VoicemailObjectListing(ObjectList);
 
 impl VoicemailObjectStore {
     /// Returns whether the cluster stores voicemail in an object store.
-    pub(crate) fn is_enabled(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.0.uses_object_store()
     }
 
@@ -66,7 +66,8 @@ impl VoicemailObjectStore {
         None
     }
 
-    pub(crate) async fn write(
+    /// Stores voicemail audio under the given prefix.
+    pub async fn write(
         &self,
         prefix: &ObjectStorePrefix,
         object_name: &str,
@@ -77,7 +78,7 @@ impl VoicemailObjectStore {
 
     /// Deletes voicemail audio under the given prefix in the object store. It does not fall back to
     /// the top-level folder, whose files another cluster may need.
-    pub(crate) async fn remove(
+    pub async fn remove(
         &self,
         prefix: &ObjectStorePrefix,
         object_name: &str,
@@ -85,7 +86,8 @@ impl VoicemailObjectStore {
         self.0.run(DeleteObject(prefix.object(object_name))).await
     }
 
-    pub(crate) async fn list(
+    /// Lists the objects under the given prefix.
+    pub async fn list(
         &self,
         prefix: &ObjectStorePrefix,
     ) -> Result<VoicemailObjectListing, WorkerTaskError> {
@@ -94,12 +96,13 @@ impl VoicemailObjectStore {
 }
 
 impl VoicemailObjectListing {
-    pub(crate) fn names(&self) -> BTreeSet<String> {
+    /// Returns the names of the objects.
+    pub fn names(&self) -> BTreeSet<String> {
         self.0.modified_ms.keys().cloned().collect()
     }
 
     /// Returns the objects that are not in `wanted` and were written before `before_ms`.
-    pub(crate) fn unreferenced(&self, wanted: &BTreeSet<String>, before_ms: i64) -> Vec<String> {
+    pub fn unreferenced(&self, wanted: &BTreeSet<String>, before_ms: i64) -> Vec<String> {
         let objects = self.0.modified_ms.iter();
         let old = objects.filter(|(name, at)| **at < before_ms && !wanted.contains(*name));
         old.map(|(name, _)| name.clone()).collect()

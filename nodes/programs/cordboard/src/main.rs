@@ -164,7 +164,7 @@ async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Res
     let (worker, streams) = embedded.transpose()?.unzip();
     config.worker_metrics = worker.as_ref().map(worker::EmbeddedWorker::metrics);
 
-    let outcome = node::run(config, streams.unwrap_or_default(), Box::pin(stop)).await;
+    let outcome = node_server::run(config, streams.unwrap_or_default(), Box::pin(stop)).await;
     if let Some(worker) = worker {
         worker.stop().await;
     }

@@ -53,7 +53,7 @@ pub(super) fn exists(dependency: &Dependency, configured: &BTreeSet<Dependency>)
 
 /// Returns the host of a configured URL, with its port unless that is the default. Neither can
 /// contain a placeholder, so the name holds no caller data.
-pub(crate) fn server_name(url: &str) -> String {
+pub fn server_name(url: &str) -> String {
     let Ok(url) = config::expand_url(url, |_| Some("0".to_owned())) else { return String::new() };
     let host = url.host_str().unwrap_or_default();
     url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"))

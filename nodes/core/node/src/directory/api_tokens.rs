@@ -11,7 +11,7 @@ const API_TOKENS_MAX: usize = 100;
 
 impl Directory {
     /// Returns the API tokens of all tenants.
-    pub(crate) const fn api_tokens(&self) -> &ApiTokenStore {
+    pub const fn api_tokens(&self) -> &ApiTokenStore {
         &self.api_tokens
     }
 

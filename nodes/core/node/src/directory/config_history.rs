@@ -16,7 +16,7 @@ use imbl::OrdMap;
 use prost::Message as _;
 use proto::v1::{ConfigVersion, DirectorySnapshot, Document, DocumentKey, ReplacedDocument};
 
-pub(crate) use self::version_changes::VersionFilter;
+pub use self::version_changes::VersionFilter;
 
 /// Maximum number of configuration versions in the history.
 const VERSIONS_MAX: usize = 1_000;
@@ -247,7 +247,7 @@ fn restore_document(store: &mut DocumentStore, key: &ConfigKey, content: Option<
 }
 
 /// Converts a document key to its protobuf form.
-pub(crate) fn key_to_proto(key: &ConfigKey) -> DocumentKey {
+pub fn key_to_proto(key: &ConfigKey) -> DocumentKey {
     DocumentKey {
         kind: key.kind.name.to_owned(),
         name: key.name.clone(),

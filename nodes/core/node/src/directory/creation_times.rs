@@ -36,7 +36,7 @@ impl CreationTimes {
 
 impl Directory {
     /// Returns the creation times of the campaigns of a tenant, by name.
-    pub(crate) fn campaign_creation_times(&self, tenant: TenantName<&str>) -> Vec<(String, u64)> {
+    pub fn campaign_creation_times(&self, tenant: TenantName<&str>) -> Vec<(String, u64)> {
         let rows = self.campaigns.0.range((tenant.into_owned(), String::new())..);
         rows.take_while(|((owner, _), _)| owner.as_ref() == tenant)
             .map(|((_, name), created_ms)| (name.clone(), *created_ms))
@@ -44,7 +44,7 @@ impl Directory {
     }
 
     /// Returns when an inbox was created, or `None` if it does not exist.
-    pub(crate) fn inbox_creation_time(&self, tenant: TenantName<&str>, name: &str) -> Option<u64> {
+    pub fn inbox_creation_time(&self, tenant: TenantName<&str>, name: &str) -> Option<u64> {
         self.inboxes.0.get(&(tenant.into_owned(), name.to_owned())).copied()
     }
 

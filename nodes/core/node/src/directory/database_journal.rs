@@ -22,12 +22,13 @@ const SPLIT_BRAIN: &str = "the database went back in time again and again, so wo
     two primaries (split brain); stop the old one";
 
 impl Directory {
-    pub(crate) const fn journal(&self) -> &Journal {
+    /// Returns the journal of the history database.
+    pub const fn journal(&self) -> &Journal {
         &self.journal
     }
 
     /// Returns the copy by which the history database became the cluster's, if there was one.
-    pub(crate) const fn database_copy(&self) -> Option<&DatabaseCopy> {
+    pub const fn database_copy(&self) -> Option<&DatabaseCopy> {
         self.database_copy.as_ref()
     }
 

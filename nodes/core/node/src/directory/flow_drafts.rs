@@ -15,12 +15,12 @@ const DRAFTS_MAX: usize = 100;
 const TENANT_BYTES_MAX: usize = 4 << 20;
 
 /// The message for a request whose `etag` is outdated.
-pub(crate) const DRAFT_CHANGED: &str =
+pub const DRAFT_CHANGED: &str =
     "another client has saved, published or discarded the draft; read it again and retry";
 
 /// The drafts, by the tenant's wire name and the flow's name.
 #[derive(Debug, Default, Clone, PartialEq)]
-pub(crate) struct FlowDrafts(BTreeMap<(String, String), Arc<FlowDraft>>);
+pub struct FlowDrafts(BTreeMap<(String, String), Arc<FlowDraft>>);
 
 impl FlowDrafts {
     pub(super) fn restore(snapshot: &mut DirectorySnapshot) -> Self {
@@ -28,7 +28,7 @@ impl FlowDrafts {
         Self(drafts.map(|it| ((it.tenant.clone(), it.flow.clone()), Arc::new(it))).collect())
     }
 
-    pub(crate) fn get(&self, tenant: &str, flow: &str) -> Option<&Arc<FlowDraft>> {
+    pub fn get(&self, tenant: &str, flow: &str) -> Option<&Arc<FlowDraft>> {
         self.0.get(&(tenant.to_owned(), flow.to_owned()))
     }
 
@@ -37,7 +37,7 @@ impl FlowDrafts {
     }
 
     /// Returns a tenant's drafts, sorted by the names of their flows.
-    pub(crate) fn of_tenant<'a>(&'a self, tenant: &'a str) -> impl Iterator<Item = &'a FlowDraft> {
+    pub fn of_tenant<'a>(&'a self, tenant: &'a str) -> impl Iterator<Item = &'a FlowDraft> {
         let drafts = self.0.range((tenant.to_owned(), String::new())..).map(|(_, draft)| &**draft);
         drafts.take_while(move |draft| draft.tenant == tenant)
     }
@@ -45,7 +45,7 @@ impl FlowDrafts {
 
 impl Directory {
     /// Returns the drafts of all tenants.
-    pub(crate) const fn flow_drafts(&self) -> &FlowDrafts {
+    pub const fn flow_drafts(&self) -> &FlowDrafts {
         &self.flow_drafts
     }
 

@@ -53,13 +53,14 @@ struct TenantRecords {
 
 /// Returns whether a new attempt may run the request without repeating an effect. Shard commands
 /// do not matter here, because every attempt gives them the same IDs.
-pub(crate) fn can_resume(record: &IdempotencyRecord) -> bool {
+pub fn can_resume(record: &IdempotencyRecord) -> bool {
     let lacks_result = record.has_committed && record.result.is_empty();
     !record.is_finished && !record.has_sent_task && !lacks_result
 }
 
 impl Directory {
-    pub(crate) fn idempotency_record(&self, id: IdempotencyRecordId) -> Option<IdempotencyRecord> {
+    /// Returns what is stored about a request with an idempotency key.
+    pub fn idempotency_record(&self, id: IdempotencyRecordId) -> Option<IdempotencyRecord> {
         self.idempotency.0.get(&id.tenant)?.get((id.high, id.low))
     }
 

@@ -10,12 +10,12 @@ use proto::v1::{
 use super::{Directory, INVALID_LINK, reject};
 
 /// The reason for refusing an operator's change of a privileged user's login password.
-pub(crate) const OPERATOR_REFUSAL: &str =
+pub const OPERATOR_REFUSAL: &str =
     "only an admin may change the password of a supervisor, auditor or admin";
 
 /// Returns whether a role has permissions that an operator lacks. Only an admin may grant such a
 /// role, or change the password of a user who has it.
-pub(crate) const fn is_privileged(role: UserRole) -> bool {
+pub const fn is_privileged(role: UserRole) -> bool {
     matches!(role, UserRole::Supervisor | UserRole::Auditor | UserRole::Admin)
 }
 

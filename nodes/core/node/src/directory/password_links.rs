@@ -15,7 +15,7 @@ use proto::v1::{
 use super::{Directory, login_passwords::agent_key, reject};
 
 /// The reason for refusing a link. It is the same for every cause, so that it reveals nothing.
-pub(crate) const INVALID_LINK: &str =
+pub const INVALID_LINK: &str =
     "the link has expired, has been used or is incomplete; request a new one";
 
 const HOUR_MS: u64 = 3_600_000;
@@ -23,7 +23,7 @@ const HOUR_MS: u64 = 3_600_000;
 const EMAILS_PER_HOUR_MAX: usize = 3;
 
 /// Returns how long a password reset link or an invitation is valid. The e-mails state these periods.
-pub(crate) const fn link_lifetime_ms(is_reset: bool) -> u64 {
+pub const fn link_lifetime_ms(is_reset: bool) -> u64 {
     if is_reset { HOUR_MS } else { 7 * 24 * HOUR_MS }
 }
 
@@ -112,19 +112,14 @@ impl Directory {
     }
 
     /// Returns the document of the user whom a link is for, if the link is valid at `now_ms`.
-    pub(crate) fn link_owner(
-        &self,
-        agent: &str,
-        sha256: &[u8],
-        now_ms: u64,
-    ) -> Option<&Arc<Document>> {
+    pub fn link_owner(&self, agent: &str, sha256: &[u8], now_ms: u64) -> Option<&Arc<Document>> {
         let link = self.password_links.0.get(agent);
         link.filter(|link| link.sha256 == sha256 && now_ms < link.expires_at_ms)?;
         self.documents.get(&agent_key(agent)?)
     }
 
     /// Returns when a user's unused link expires, or 0 if there is none.
-    pub(crate) fn link_expiry_ms(&self, agent: &str) -> u64 {
+    pub fn link_expiry_ms(&self, agent: &str) -> u64 {
         self.password_links.0.get(agent).map_or(0, |link| link.expires_at_ms)
     }
 

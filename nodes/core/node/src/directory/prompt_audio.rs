@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use super::{Directory, gateway_config_view::GatewayConfigPart};
 
 /// The language of the prompts and transcripts of a tenant that configures none.
-pub(crate) const DEFAULT_LANGUAGE: &str = "en";
+pub const DEFAULT_LANGUAGE: &str = "en";
 
 /// Identifies a prompt's text in one language, as (tenant, prompt name, language).
 type PromptTextKey = (String, String, String);
@@ -146,7 +146,8 @@ impl Directory {
         Some(language).filter(|language| !language.is_empty()).map_or_else(own, str::to_owned)
     }
 
-    pub(crate) fn tenant_language(&self, tenant: &str) -> String {
+    /// Returns a tenant's default language.
+    pub fn tenant_language(&self, tenant: &str) -> String {
         let centres = self.documents.of_kind_named("Centre");
         let language =
             centres.filter(|document| document.tenant == tenant).find_map(

@@ -26,19 +26,20 @@ pub(super) struct RecordingKeyStore(BTreeMap<u32, TenantRecordingKeys>);
 
 /// A tenant with the versions of its recording key.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct RecordingTenant {
+pub struct RecordingTenant {
     /// The tenant's display name.
-    pub(crate) name: String,
-    pub(crate) number: u32,
+    pub name: String,
+    /// The tenant's number.
+    pub number: u32,
     /// All versions, oldest first. The list is empty if the tenant has never recorded.
-    pub(crate) keys: Vec<RecordingKey>,
+    pub keys: Vec<RecordingKey>,
     /// The version with which all data keys were wrapped when the last rotation finished.
-    pub(crate) rewrapped_version: u32,
+    pub rewrapped_version: u32,
 }
 
 impl RecordingTenant {
     /// Returns the newest version, or 0 if the tenant has no key.
-    pub(crate) fn active_version(&self) -> u32 {
+    pub fn active_version(&self) -> u32 {
         self.keys.last().map_or(0, key_version)
     }
 }
@@ -105,12 +106,12 @@ impl RecordingKeyStore {
 
 impl Directory {
     /// Returns whether any tenant has a recording key.
-    pub(crate) fn has_recording_keys(&self) -> bool {
+    pub fn has_recording_keys(&self) -> bool {
         !self.recording_keys.0.is_empty()
     }
 
     /// Returns the tenant with this display name.
-    pub(crate) fn recording_tenant(&self, name: &str) -> Option<RecordingTenant> {
+    pub fn recording_tenant(&self, name: &str) -> Option<RecordingTenant> {
         let number = self.tenants().find(|row| row.name == name)?.number;
         let stored = self.recording_keys.0.get(&number).cloned().unwrap_or_default();
         let TenantRecordingKeys { keys, rewrapped_version, .. } = stored;
@@ -118,7 +119,7 @@ impl Directory {
     }
 
     /// Returns the name and the stored keys of each tenant that has a recording key.
-    pub(crate) fn recording_keys(&self) -> impl Iterator<Item = (&str, &TenantRecordingKeys)> {
+    pub fn recording_keys(&self) -> impl Iterator<Item = (&str, &TenantRecordingKeys)> {
         self.tenants()
             .filter_map(|row| Some((row.name.as_str(), self.recording_keys.0.get(&row.number)?)))
     }
@@ -146,7 +147,7 @@ impl Directory {
 }
 
 /// Returns the version of a key.
-pub(crate) fn key_version(key: &RecordingKey) -> u32 {
+pub fn key_version(key: &RecordingKey) -> u32 {
     key.public.as_ref().map_or(0, |public| public.version)
 }
 

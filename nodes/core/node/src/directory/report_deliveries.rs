@@ -15,7 +15,7 @@ use proto::v1::{
 use super::{Directory, reject};
 
 /// The error for resending a report before the cluster version allows it.
-pub(crate) const RESEND_NEEDS_UPGRADE: &str =
+pub const RESEND_NEEDS_UPGRADE: &str =
     "resending a report requires cluster version 14; run `cordctl upgrade finish`";
 
 /// Identifies the deliveries of one scheduled report to one recipient, as (tenant, report name,
@@ -25,7 +25,7 @@ type ReportDeliveryKey = (String, String, String);
 /// The delivery status of scheduled reports, by report and recipient. A clone is an immutable
 /// snapshot.
 #[derive(Debug, Default, Clone, PartialEq)]
-pub(crate) struct ReportDeliveries(Arc<BTreeMap<ReportDeliveryKey, ReportMail>>);
+pub struct ReportDeliveries(Arc<BTreeMap<ReportDeliveryKey, ReportMail>>);
 
 impl ReportDeliveries {
     pub(super) fn save(&self) -> DirectorySnapshot {
@@ -44,7 +44,7 @@ impl ReportDeliveries {
 
     /// Returns the delivery status of every scheduled report and recipient, ordered by tenant and
     /// report.
-    pub(crate) fn rows(&self) -> impl Iterator<Item = &ReportMail> {
+    pub fn rows(&self) -> impl Iterator<Item = &ReportMail> {
         self.0.values()
     }
 }
@@ -73,7 +73,7 @@ fn configured_deliveries(documents: &DocumentStore) -> impl Iterator<Item = Repo
 
 impl Directory {
     /// Returns the delivery status of all scheduled reports.
-    pub(crate) const fn report_deliveries(&self) -> &ReportDeliveries {
+    pub const fn report_deliveries(&self) -> &ReportDeliveries {
         &self.report_deliveries
     }
 

@@ -57,7 +57,7 @@ impl RetentionChanges {
 
 impl Directory {
     /// Returns the retention policy that is in force for a tenant.
-    pub(crate) fn retention_policy(&self, tenant: &str, now_ms: u64) -> RetentionPolicy {
+    pub fn retention_policy(&self, tenant: &str, now_ms: u64) -> RetentionPolicy {
         let configured = config::retention_policy(&self.documents, tenant);
         let previous =
             self.retention_changes(tenant, now_ms).into_iter().flat_map(|it| it.previous);
@@ -66,7 +66,7 @@ impl Directory {
 
     /// Returns a tenant's changes whose grace period has not ended, oldest first. They include those
     /// that have been undone.
-    pub(crate) fn retention_changes(&self, tenant: &str, now_ms: u64) -> Vec<RetentionChange> {
+    pub fn retention_changes(&self, tenant: &str, now_ms: u64) -> Vec<RetentionChange> {
         let mut changes = match Feature::RetentionSafeguards.is_enabled(self.cluster_version) {
             true => self.retention_changes.0.get(tenant).cloned().unwrap_or_default(),
             false => self.retention_changes_in_history(now_ms),

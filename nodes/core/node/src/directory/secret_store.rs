@@ -21,13 +21,13 @@ pub(super) struct SecretStore(BTreeMap<(String, String), SecretRow>);
 
 /// The result of looking up a secret on behalf of a tenant.
 #[derive(Default)]
-pub(crate) struct SecretAccess {
+pub struct SecretAccess {
     /// The secret's value, if one is stored in the cluster.
-    pub(crate) value: Option<String>,
+    pub value: Option<String>,
     /// Whether the tenant may read this secret from a file directly in a node's `--secrets`
     /// directory. This is allowed for the default tenant, and for tenants that used the secret
     /// before secrets became per-tenant.
-    pub(crate) may_use_shared_file: bool,
+    pub may_use_shared_file: bool,
 }
 
 impl SecretStore {
@@ -66,17 +66,14 @@ impl SecretStore {
 
 impl Directory {
     /// Returns the secrets that a tenant can use, or those of all tenants.
-    pub(crate) fn secrets(
-        &self,
-        tenant: Option<TenantName<&str>>,
-    ) -> impl Iterator<Item = &SecretRow> {
+    pub fn secrets(&self, tenant: Option<TenantName<&str>>) -> impl Iterator<Item = &SecretRow> {
         let owner = tenant.map(|tenant| self.secret_owner(tenant.wire_name()));
         self.secrets.0.values().filter(move |row| owner.is_none_or(|owner| row.tenant == owner))
     }
 
     /// Looks up a tenant's secret by name. The caller must use the value only in HTTP requests that
     /// it makes for that tenant.
-    pub(crate) fn secret(&self, tenant: &str, name: &str) -> SecretAccess {
+    pub fn secret(&self, tenant: &str, name: &str) -> SecretAccess {
         let owner = self.secret_owner(tenant);
         let row = self.secrets.get(owner, name);
         SecretAccess {

@@ -26,7 +26,7 @@ const TENANTS_MAX: usize = config::limits::TENANTS_MAX;
 /// Amount by which restoring a backup increases a tenant's move counter. A restore is carried out
 /// as two moves: one removes any empty tenant from the target shard, and one installs the restored
 /// tenant.
-pub(crate) const RESTORE_MOVE_INCREMENT: u64 = 2;
+pub const RESTORE_MOVE_INCREMENT: u64 = 2;
 
 /// The cluster's tenants, by number. The default tenant `main` exists from bootstrap on, but
 /// snapshots include it only if the cluster version supports tenants.
@@ -106,7 +106,7 @@ impl Directory {
 
     /// Returns when a tenant was created, or 0 if that is unknown. Audit records and configuration
     /// versions from before that time are not the tenant's, even if they have its name.
-    pub(crate) fn tenant_created_at_ms(&self, tenant: &str) -> u64 {
+    pub fn tenant_created_at_ms(&self, tenant: &str) -> u64 {
         let name = TenantName::new(tenant).display_name();
         self.tenants().find(|row| row.name == name).map_or(0, |row| row.created_at_ms)
     }

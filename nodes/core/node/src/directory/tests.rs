@@ -22,7 +22,7 @@ pub(super) fn bootstrap_entry() -> DirectoryEntry {
     }
 }
 
-pub(crate) fn put(base_version: u64, upserts: Vec<Document>) -> DirectoryEntry {
+pub(super) fn put(base_version: u64, upserts: Vec<Document>) -> DirectoryEntry {
     let put = PutDocuments { base_version, upserts, ..PutDocuments::default() };
     DirectoryEntry { at_ms: 2, id: None, kind: Some(directory_entry::Kind::PutDocuments(put)) }
 }
@@ -226,7 +226,7 @@ pub(super) fn apply(
     directory.apply(DirectoryEntry { at_ms: 5, id: None, kind: Some(kind) })
 }
 
-pub(crate) fn at_cluster_version(cluster_version: u32) -> Directory {
+pub(super) fn at_cluster_version(cluster_version: u32) -> Directory {
     let mut directory = Directory::default();
     let mut entry = bootstrap_entry();
     if let Some(directory_entry::Kind::Found(found)) = &mut entry.kind {
@@ -419,7 +419,7 @@ fn new_shard_cannot_reuse_a_tenant_number() {
     apply(&mut directory, create(4, &[1, 2, 3])).expect("an unused shard number is accepted");
 }
 
-pub(crate) fn tenant(name: &str, placement: &str) -> Document {
+pub(super) fn tenant(name: &str, placement: &str) -> Document {
     let tenant = proto::v1::Tenant { name: name.into(), placement: placement.into() };
     Document { kind: Some(document::Kind::TenantItself(tenant)), ..Document::default() }
 }

@@ -14,11 +14,11 @@ use super::Directory;
 const ITEMS_PER_TENANT_MAX: usize = 50_000;
 
 /// The names of the erased audio files, with the time of their latest erasure.
-pub(crate) type ErasedAudio = imbl::OrdMap<String, u64>;
+pub type ErasedAudio = imbl::OrdMap<String, u64>;
 
 /// The tombstones of all tenants. Cloning is cheap.
 #[derive(Debug, Default, Clone, PartialEq)]
-pub(crate) struct Tombstones {
+pub struct Tombstones {
     /// The tombstones, oldest first.
     list: Arc<Vec<Arc<Tombstone>>>,
     audio: ErasedAudio,
@@ -32,11 +32,11 @@ impl Tombstones {
     }
 
     /// Returns the tombstones, oldest first.
-    pub(crate) fn list(&self) -> &[Arc<Tombstone>] {
+    pub fn list(&self) -> &[Arc<Tombstone>] {
         &self.list
     }
 
-    pub(crate) const fn audio(&self) -> &ErasedAudio {
+    pub const fn audio(&self) -> &ErasedAudio {
         &self.audio
     }
 
@@ -71,7 +71,8 @@ impl Tombstones {
 }
 
 impl Directory {
-    pub(crate) const fn tombstones(&self) -> &Tombstones {
+    /// Returns the erasures that the nodes and the database must apply.
+    pub const fn tombstones(&self) -> &Tombstones {
         &self.tombstones
     }
 

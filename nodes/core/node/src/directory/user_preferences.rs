@@ -80,7 +80,7 @@ impl PreferenceStore {
 
 impl Directory {
     /// Returns a user's own reports, and those that the tenant's other users have shared.
-    pub(crate) fn saved_reports(&self, tenant: &str, user: &str) -> Vec<SavedReport> {
+    pub fn saved_reports(&self, tenant: &str, user: &str) -> Vec<SavedReport> {
         let mut reports = Vec::new();
         for row in self.preferences.of_tenant(tenant) {
             let visible = row.reports.iter().filter(|report| report.shared || row.user == user);
@@ -93,7 +93,8 @@ impl Directory {
         reports
     }
 
-    pub(crate) fn wallboard_settings(&self, tenant: &str, user: &str) -> Option<WallboardSettings> {
+    /// Returns a user's wallboard settings, if they have saved any.
+    pub fn wallboard_settings(&self, tenant: &str, user: &str) -> Option<WallboardSettings> {
         self.preferences.get(tenant, user)?.wallboard.clone()
     }
 

@@ -17,11 +17,13 @@ pub(super) struct WebhookRegistry(BTreeMap<(TenantName, String), u64>);
 
 /// A Webhook document and its identity in the history database.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct ConfiguredWebhook {
-    pub(crate) subscription: WebhookSubscription,
-    pub(crate) document: Webhook,
+pub struct ConfiguredWebhook {
+    /// The webhook's identity and events, as the outbox needs them.
+    pub subscription: WebhookSubscription,
+    /// The webhook's configuration.
+    pub document: Webhook,
     /// The `Authorization` header, which may have been entered for an earlier URL.
-    pub(crate) authorization: Option<SecretRow>,
+    pub authorization: Option<SecretRow>,
 }
 
 impl WebhookRegistry {
@@ -45,12 +47,12 @@ impl WebhookRegistry {
 
 impl Directory {
     /// Returns whether any tenant has a webhook.
-    pub(crate) fn has_webhooks(&self) -> bool {
+    pub fn has_webhooks(&self) -> bool {
         !self.webhooks.0.is_empty()
     }
 
     /// Returns the webhooks of one tenant or of all tenants.
-    pub(crate) fn webhooks(&self, tenant: Option<&str>) -> Vec<ConfiguredWebhook> {
+    pub fn webhooks(&self, tenant: Option<&str>) -> Vec<ConfiguredWebhook> {
         let tenant = tenant.map(TenantName::new);
         let first = (tenant.unwrap_or_default().into_owned(), String::new());
         let keys = self.webhooks.0.range(first..).map(|(key, _)| key);
@@ -60,7 +62,7 @@ impl Directory {
     }
 
     /// Returns one webhook of a tenant.
-    pub(crate) fn webhook(&self, tenant: &str, name: &str) -> Option<ConfiguredWebhook> {
+    pub fn webhook(&self, tenant: &str, name: &str) -> Option<ConfiguredWebhook> {
         let tenant = TenantName::new(tenant);
         let document = self.webhook_document(tenant.wire_name(), name)?.clone();
         let key = (tenant.into_owned(), name.to_owned());

@@ -7,12 +7,12 @@ use prost::Message;
 use ring::{aead, hmac};
 
 /// The secret of one idempotency key of one client.
-pub(crate) struct ResultCipher(hmac::Key);
+pub struct ResultCipher(hmac::Key);
 
 impl ResultCipher {
     /// Derives the secret from a session or API token, and from everything else that a retry must
     /// have in common with the first request.
-    pub(crate) fn new(token: &[u8], context: &[&[u8]]) -> Self {
+    pub fn new(token: &[u8], context: &[&[u8]]) -> Self {
         let mut secret = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, token));
         for part in context {
             secret.update(&(part.len() as u64).to_be_bytes());
@@ -22,13 +22,13 @@ impl ResultCipher {
     }
 
     /// Returns a keyed hash, which cannot be used to guess the data.
-    pub(crate) fn hash(&self, data: &[u8]) -> u64 {
+    pub fn hash(&self, data: &[u8]) -> u64 {
         let tag = hmac::sign(&self.0, &[b"hash:".as_slice(), data].concat());
         tag.as_ref().first_chunk().copied().map_or(0, u64::from_be_bytes)
     }
 
     /// Encrypts a message. It fails only if the operating system provides no random bytes.
-    pub(crate) fn encrypt(&self, message: &impl Message) -> Option<Vec<u8>> {
+    pub fn encrypt(&self, message: &impl Message) -> Option<Vec<u8>> {
         let mut nonce = [0; aead::NONCE_LEN];
         getrandom::fill(&mut nonce).ok()?;
         let mut bytes = message.encode_to_vec();
@@ -38,7 +38,8 @@ impl ResultCipher {
         Some(bytes)
     }
 
-    pub(crate) fn decrypt<T: Message + Default>(&self, encrypted: &[u8]) -> Option<T> {
+    /// Returns `None` if the result is damaged, or was encrypted with another key.
+    pub fn decrypt<T: Message + Default>(&self, encrypted: &[u8]) -> Option<T> {
         let (bytes, nonce) = encrypted.split_last_chunk()?;
         let (mut bytes, nonce) = (bytes.to_vec(), aead::Nonce::assume_unique_for_key(*nonce));
         let plain = self.key()?.open_in_place(nonce, aead::Aad::empty(), &mut bytes).ok()?;

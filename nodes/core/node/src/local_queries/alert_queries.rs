@@ -13,7 +13,7 @@ const TENANTS_PER_READ: usize = 16;
 
 impl LocalReplicaQueries {
     /// Returns the command for each tenant whose stored alerts are out of date.
-    pub(crate) async fn evaluate_alerts(&self, round: u32) -> Vec<(u32, UpdateAlerts)> {
+    pub async fn evaluate_alerts(&self, round: u32) -> Vec<(u32, UpdateAlerts)> {
         let led = self.read_all_cores(|core| {
             let shards = core.host().shards().filter(|shard| core.leads(*shard));
             let hosts = shards.filter_map(|shard| Some((shard, core.tenants(shard)?)));

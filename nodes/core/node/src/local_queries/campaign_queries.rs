@@ -11,20 +11,22 @@ use super::LocalReplicaQueries;
 use crate::{core::ShardCore, monotonic_clock::now_us};
 
 /// What a tenant's state machine wants from the dialler.
-pub(crate) struct TenantDialDemand {
+pub struct TenantDialDemand {
     /// The shard that hosts the tenant, whose record stream reports the attempts.
-    pub(crate) shard: u32,
+    pub shard: u32,
     /// The node's time, or the tenant's time if that is later.
-    pub(crate) now_ms: u64,
-    pub(crate) has_campaigns: bool,
+    pub now_ms: u64,
+    /// True if the tenant has any campaign.
+    pub has_campaigns: bool,
     /// The configuration version that the tenant has.
-    pub(crate) config_version: u64,
-    pub(crate) demand: CampaignDemand,
+    pub config_version: u64,
+    /// The attempts that the campaigns can start now.
+    pub demand: CampaignDemand,
 }
 
 impl LocalReplicaQueries {
     /// Returns the numbers of the tenants that this node leads and that have a Campaign document.
-    pub(crate) async fn led_tenants_with_campaigns(&self) -> Vec<u32> {
+    pub async fn led_tenants_with_campaigns(&self) -> Vec<u32> {
         self.led_tenants_with(acd::Tenant::has_campaigns).await
     }
 
@@ -44,7 +46,7 @@ impl LocalReplicaQueries {
 
     /// Returns a tenant's demand for dial permits, or `None` if this node does not lead the tenant.
     /// The `active` campaigns take turns with the agents that they share.
-    pub(crate) async fn dial_demand(
+    pub async fn dial_demand(
         &self,
         tenant: u32,
         active: BTreeSet<String>,
@@ -60,12 +62,12 @@ impl LocalReplicaQueries {
     }
 
     /// Returns the status of a tenant's voice campaigns, or `None` if this node does not lead it.
-    pub(crate) async fn campaign_status(&self, tenant: u32) -> Option<Vec<CampaignLiveStatus>> {
+    pub async fn campaign_status(&self, tenant: u32) -> Option<Vec<CampaignLiveStatus>> {
         self.read_led_tenant(tenant, |state, _, now_ms| state.campaign_status(now_ms)).await
     }
 
     /// Returns the age of the oldest record of this node's shards that the database lacks.
-    pub(crate) fn history_lag_ms(&self) -> u64 {
+    pub fn history_lag_ms(&self) -> u64 {
         self.history_status.borrow().as_ref().map_or(0, |status| status.lag_ms)
     }
 

@@ -11,12 +11,12 @@ use crate::{actor::SubscribeTenantChanges, core::ShardCore, monotonic_clock::now
 
 impl LocalReplicaQueries {
     /// Returns the numbers of the led tenants that have an Inbox document or an open conversation.
-    pub(crate) async fn led_tenants_with_inboxes(&self) -> Vec<u32> {
+    pub async fn led_tenants_with_inboxes(&self) -> Vec<u32> {
         self.led_tenants_with(acd::Tenant::has_inboxes).await
     }
 
     /// Runs `read` on a tenant's state and the time, if this node leads the tenant.
-    pub(crate) async fn read_conversations<T: Send + 'static>(
+    pub async fn read_conversations<T: Send + 'static>(
         &self,
         tenant: u32,
         read: impl FnOnce(&acd::Tenant, u64) -> T + Send + 'static,
@@ -31,7 +31,7 @@ impl LocalReplicaQueries {
     }
 
     /// Returns a channel that has a signal whenever the tenant has applied commands.
-    pub(crate) fn subscribe_to_tenant(&self, tenant: u32) -> Result<mpsc::Receiver<()>, NotLeader> {
+    pub fn subscribe_to_tenant(&self, tenant: u32) -> Result<mpsc::Receiver<()>, NotLeader> {
         let shard = self.owners.placement().shard_of(tenant).ok_or_else(NotLeader::default)?;
         let (changed, signals) = mpsc::channel(1);
         let subscription = SubscribeTenantChanges { tenant, changed };

@@ -21,15 +21,17 @@ struct CampaignLabel {
 #[derive(Debug, Clone, Default)]
 pub struct CampaignMetrics {
     attempts: Family<[(&'static str, String); 1], Counter>,
-    pub(crate) permits: Counter,
-    pub(crate) lease_failures: Counter,
+    /// Dial permits that the history database issued.
+    pub permits: Counter,
+    /// Failed requests for dial permits.
+    pub lease_failures: Counter,
     running: Family<CampaignLabel, Gauge>,
     paused: Family<CampaignLabel, Gauge>,
     calls: Family<CampaignLabel, Gauge>,
 }
 
 /// The gauges of one tenant's campaigns. Dropping it removes them.
-pub(crate) struct TenantCampaignGauges {
+pub struct TenantCampaignGauges {
     metrics: CampaignMetrics,
     labels: BTreeSet<CampaignLabel>,
 }
@@ -75,7 +77,7 @@ impl CampaignMetrics {
     }
 
     /// Returns the outcomes of the attempts that end in these records.
-    pub(crate) fn outcomes(records: &[Record]) -> Vec<AttemptOutcome> {
+    pub fn outcomes(records: &[Record]) -> Vec<AttemptOutcome> {
         let outcomes = records.iter().filter_map(|record| match &record.kind {
             Some(Kind::CampaignAttempt(attempt)) if attempt.stage() == AttemptStage::Ended => {
                 Some(attempt.outcome())
@@ -85,7 +87,8 @@ impl CampaignMetrics {
         outcomes.collect()
     }
 
-    pub(crate) fn count_attempts(&self, outcomes: &[AttemptOutcome]) {
+    /// Counts attempts that have ended, by outcome.
+    pub fn count_attempts(&self, outcomes: &[AttemptOutcome]) {
         for outcome in outcomes {
             self.attempts_with(*outcome).inc();
         }
@@ -97,14 +100,15 @@ impl CampaignMetrics {
         self.attempts.get_or_create_owned(&label)
     }
 
-    pub(crate) fn tenant_gauges(&self) -> TenantCampaignGauges {
+    /// Returns the gauges for one tenant's campaigns.
+    pub fn tenant_gauges(&self) -> TenantCampaignGauges {
         TenantCampaignGauges { metrics: self.clone(), labels: BTreeSet::new() }
     }
 }
 
 impl TenantCampaignGauges {
     /// Replaces the tenant's gauges.
-    pub(crate) fn set(
+    pub fn set(
         &mut self,
         tenant: &str,
         lease: &CampaignLeaseResult,

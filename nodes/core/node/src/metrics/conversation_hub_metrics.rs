@@ -13,14 +13,17 @@ const BUCKETS: [f64; 9] = [0.01, 0.025, 0.05, 0.1, 0.2, 0.5, 1.0, 2.5, 10.0];
 #[derive(Debug, Clone)]
 pub struct ConversationHubMetrics {
     messages: Family<[(&'static str, &'static str); 1], Counter>,
-    pub(crate) store_duration: Histogram,
-    pub(crate) failed_batches: Counter,
-    pub(crate) cache_misses: Counter,
+    /// The time from a message's arrival until it is stored.
+    pub store_duration: Histogram,
+    /// Failed attempts to store or fetch new messages.
+    pub failed_batches: Counter,
+    /// Conversations that a long poll had to read from the database.
+    pub cache_misses: Counter,
     long_polls: Gauge,
 }
 
 /// Counts a long poll as open until it is dropped.
-pub(crate) struct OpenLongPoll<'a>(&'a Gauge);
+pub struct OpenLongPoll<'a>(&'a Gauge);
 
 impl Default for ConversationHubMetrics {
     fn default() -> Self {
@@ -57,7 +60,8 @@ impl ConversationHubMetrics {
         }
     }
 
-    pub(crate) fn count_message(&self, kind: ConversationUpdateKind) {
+    /// Counts a stored message.
+    pub fn count_message(&self, kind: ConversationUpdateKind) {
         let kind = match kind {
             ConversationUpdateKind::CustomerMessage => "customer",
             ConversationUpdateKind::Reply => "reply",
@@ -67,7 +71,8 @@ impl ConversationHubMetrics {
         self.messages.get_or_create_owned(&[("kind", kind)]).inc();
     }
 
-    pub(crate) fn count_long_poll(&self) -> OpenLongPoll<'_> {
+    /// Counts a long poll as open until the result is dropped.
+    pub fn count_long_poll(&self) -> OpenLongPoll<'_> {
         self.long_polls.inc();
         OpenLongPoll(&self.long_polls)
     }

@@ -37,7 +37,7 @@ impl EmailMetrics {
     }
 
     /// Records a finished delivery attempt.
-    pub(crate) fn count(&self, state: MailState) {
+    pub fn count(&self, state: MailState) {
         self.attempts_in(state).inc();
     }
 
@@ -47,7 +47,7 @@ impl EmailMetrics {
     }
 
     /// Sets the number of recipients whose latest report could not be sent.
-    pub(crate) fn reports_unsent(&self, count: i64) {
+    pub fn reports_unsent(&self, count: i64) {
         self.reports_unsent.set(count);
     }
 }

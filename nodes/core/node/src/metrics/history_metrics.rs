@@ -18,9 +18,12 @@ pub struct HistoryMetrics {
     refused_workers: Gauge,
     recent_rewinds: Gauge,
     suspended_tenants: Gauge,
-    pub(crate) records: Counter,
-    pub(crate) gaps: Counter,
-    pub(crate) retention_failures: Counter,
+    /// Records that this node has written to the database.
+    pub records: Counter,
+    /// Ranges of records that were lost before they reached the database.
+    pub gaps: Counter,
+    /// Failed attempts to delete expired rows.
+    pub retention_failures: Counter,
 }
 
 impl HistoryMetrics {
@@ -82,13 +85,15 @@ impl HistoryMetrics {
         );
     }
 
-    pub(crate) fn set_rewinds(&self, recent_rewinds: usize, suspended_tenants: usize) {
+    /// Reports how often the database has gone back in time, and for how many tenants work is
+    /// suspended.
+    pub fn set_rewinds(&self, recent_rewinds: usize, suspended_tenants: usize) {
         self.recent_rewinds.set(super::gauge_value(recent_rewinds as u64));
         self.suspended_tenants.set(super::gauge_value(suspended_tenants as u64));
     }
 
     /// Sets the gauges. `None` means that the cluster has no history database.
-    pub(crate) fn set(&self, status: Option<&HistoryExportStatus>) {
+    pub fn set(&self, status: Option<&HistoryExportStatus>) {
         self.configured.set(status.is_some().into());
         self.up.set(status.is_some_and(|status| status.error.is_empty()).into());
         self.lag.set(status.map_or(0.0, |status| status.lag_ms as f64 / 1_000.0));

@@ -51,7 +51,7 @@ impl HttpLookupMetrics {
     }
 
     /// Records a finished lookup.
-    pub(crate) fn count(&self, failure: Option<LookupError>, elapsed: Duration) {
+    pub fn count(&self, failure: Option<LookupError>, elapsed: Duration) {
         self.lookups_with(failure).inc();
         self.duration.observe(elapsed.as_secs_f64());
     }

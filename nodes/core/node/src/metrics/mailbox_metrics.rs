@@ -25,7 +25,8 @@ impl MailboxMetrics {
         OUTCOMES.into_iter().for_each(|outcome| self.count(outcome, 0));
     }
 
-    pub(crate) fn count(&self, outcome: &str, emails: u32) {
+    /// Counts e-mails with an outcome.
+    pub fn count(&self, outcome: &str, emails: u32) {
         if let Some(outcome) = OUTCOMES.into_iter().find(|known| *known == outcome) {
             self.emails.get_or_create_owned(&[("outcome", outcome)]).inc_by(emails.into());
         }

@@ -13,7 +13,7 @@ pub struct RecordingMetrics {
     backlog: Gauge,
     delay: Gauge,
     /// The number of tenants that cannot use their recording key.
-    pub(crate) keys_unavailable: Gauge,
+    pub keys_unavailable: Gauge,
     /// The number of times that a gateway has stopped before all recorded audio was in the store.
     pub(crate) spools_abandoned: Counter,
     failures: Family<[(&'static str, &'static str); 1], Counter>,
@@ -58,15 +58,18 @@ impl RecordingMetrics {
         }
     }
 
-    pub(crate) fn set_backlog(&self, recordings: u64) {
+    /// Reports how many recordings wait to be processed.
+    pub fn set_backlog(&self, recordings: u64) {
         self.backlog.set(gauge_value(recordings));
     }
 
-    pub(crate) fn set_delay(&self, delay_ms: u64) {
+    /// Reports how long the oldest of them has waited.
+    pub fn set_delay(&self, delay_ms: u64) {
         self.delay.set(gauge_value(delay_ms / 1_000));
     }
 
-    pub(crate) fn count_failures(&self, operation: &'static str, count: u64) {
+    /// Counts failures of one kind of background work.
+    pub fn count_failures(&self, operation: &'static str, count: u64) {
         self.failures.get_or_create_owned(&[("operation", operation)]).inc_by(count);
     }
 }

@@ -48,19 +48,21 @@ impl SmsMetrics {
         STATES.into_iter().for_each(|state| self.count(state, 0));
     }
 
-    pub(crate) fn count(&self, state: &str, messages: u64) {
+    /// Counts messages that have reached a state.
+    pub fn count(&self, state: &str, messages: u64) {
         if let Some(state) = STATES.into_iter().find(|known| *known == state) {
             self.messages.get_or_create_owned(&[("state", state)]).inc_by(messages);
         }
     }
 
-    pub(crate) fn clear_providers(&self) {
+    /// Removes the series of all providers.
+    pub fn clear_providers(&self) {
         self.queued.clear();
         self.ready.clear();
     }
 
     /// Sets the gauges of a provider. `tenant` is empty for `main`.
-    pub(crate) fn set_provider(&self, tenant: &str, status: &SmsProviderStatus) {
+    pub fn set_provider(&self, tenant: &str, status: &SmsProviderStatus) {
         let tenant_name = TenantName::new(tenant).display_name().to_owned();
         let label = ProviderLabel { tenant_name, provider: status.name.clone() };
         self.queued.get_or_create_owned(&label).set(gauge_value(status.queued));

@@ -12,8 +12,10 @@ use super::gauge_value;
 pub struct TranscriptMetrics {
     backlog: Gauge,
     delay: Gauge,
-    pub(crate) completed: Counter,
-    pub(crate) failures: Counter,
+    /// Transcripts that were completed.
+    pub completed: Counter,
+    /// Attempts to transcribe that failed.
+    pub failures: Counter,
 }
 
 impl TranscriptMetrics {
@@ -41,7 +43,8 @@ impl TranscriptMetrics {
         );
     }
 
-    pub(crate) fn set_backlog(&self, transcripts: u64, delay_ms: u64) {
+    /// Reports how many transcripts are due, and how long the oldest has waited.
+    pub fn set_backlog(&self, transcripts: u64, delay_ms: u64) {
         self.backlog.set(gauge_value(transcripts));
         self.delay.set(gauge_value(delay_ms / 1_000));
     }

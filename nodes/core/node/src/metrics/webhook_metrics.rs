@@ -48,14 +48,14 @@ impl WebhookMetrics {
     }
 
     /// Records the attempts that a delivery task made.
-    pub(crate) fn count(&self, attempts: &WebhookAttemptCounts) {
+    pub fn count(&self, attempts: &WebhookAttemptCounts) {
         for (outcome, count) in [("succeeded", attempts.succeeded), ("failed", attempts.failed)] {
             self.attempts.get_or_create_owned(&[("outcome", outcome)]).inc_by(count);
         }
     }
 
     /// Replaces the gauges with those of these webhooks.
-    pub(crate) fn set(&self, webhooks: &[WebhookStatus], now_ms: u64) {
+    pub fn set(&self, webhooks: &[WebhookStatus], now_ms: u64) {
         self.backlog.clear();
         self.delay.clear();
         for status in webhooks {

@@ -1,4 +1,4 @@
-//! Spawns the node's background tasks, which all end when their `JoinSet` is dropped.
+//! Spawns the background tasks that keep the replicas in order, which all end when their `JoinSet` is dropped.
 //!
 //! A task that handles audio runs on the I/O runtime, so that it does not delay calls.
 
@@ -16,37 +16,19 @@ use history::RecordStore;
 use mtls::GrpcListenerCounters;
 use tokio::{sync::mpsc, task::JoinSet};
 
-use super::{NodeContext, shard_threads::ShardActorEvents};
+use super::NodeContext;
 use crate::{
-    alert_evaluator,
     audio_sync::AudioSync,
-    audio_uploader::AudioUploader,
-    campaign_dialler::CampaignDialler,
     cluster_join::{JoinClient, NodeRejected},
     config_distributor::ConfigDistributor,
-    database_journal,
-    email_delivery::{AlertMailer, ReportMailer, VoicemailMailer, VoicemailSender},
-    erasure_replay::ErasureReplay,
-    external_requests::ExternalRequestDispatcher,
-    history_export::HistoryExport,
-    ivr_http_lookups::HttpLookupRunner,
-    job_coordinator::JobCoordinator,
     membership_sync::MembershipSync,
     metrics::{NodeMetrics, gauge_value},
     node_config::NodeConfig,
-    outbound_http_context::OutboundHttpContextBuilder,
     placement_scheduler::PlacementScheduler,
     poll_timer::next_poll,
-    prompt_synthesis::PromptSynthesiser,
-    quorum_recovery,
     readiness_check::JoinTime,
     record_backfill::RecordBackfill,
-    recording_archive::{KeyMaintenance, RecordingTasks},
-    services::voicemail_service::VoicemailService,
-    sms_delivery::{SmsPolls, SmsTasks},
     tenant_moves::TenantMover,
-    transcription::TranscriptionTasks,
-    webhook_delivery::WebhookTasks,
 };
 
 /// Spawns all background tasks. The returned channel receives the reason if the cluster rejects
@@ -54,7 +36,7 @@ use crate::{
 pub(super) fn spawn(
     config: &NodeConfig,
     context: &NodeContext,
-    events: ShardActorEvents,
+    leadership_gained: mpsc::UnboundedReceiver<u32>,
     join_client: JoinClient,
     counters: Arc<LogWriterCounters>,
     flush_us: Arc<AtomicU64>,
@@ -97,7 +79,7 @@ pub(super) fn spawn(
         shards: shards.clone(),
         owners: owners.clone(),
         directory: directory.clone(),
-        leadership_gained: events.leadership_gained,
+        leadership_gained,
         tenant_shards: config.tenant_shards,
         cluster_version: config.rules,
         delivered: BTreeMap::new(),
@@ -122,7 +104,7 @@ pub(super) fn spawn(
     tasks.spawn(mover.run());
     tasks.spawn(config.trust.clone().watch());
 
-    // Records are copied between the nodes, and exported to the history database.
+    // Records are copied between the nodes.
     if config.fill_every_ms > 0 {
         let backfill = RecordBackfill {
             own_node: *own_node,
@@ -134,115 +116,15 @@ pub(super) fn spawn(
         };
         tasks.spawn(backfill.run());
     }
-    let export = HistoryExport {
-        shards: shards.clone(),
-        records: records.clone(),
-        dispatcher: context.dispatcher.clone(),
-        metrics: metrics.history.clone(),
-        campaign_metrics: metrics.campaigns.clone(),
-    };
-    // The export attaches the database, so no task reaches the database before it has started.
-    let folder = config.dir.clone();
-    tasks.spawn(async move {
-        quorum_recovery::move_journal_ahead(&folder, &export.shards).await;
-        Box::pin(export.run()).await;
-    });
-
-    // The journal and the dialler stay on the nodes, because they change replicated state.
-    tasks.spawn(database_journal::relay_requests(shards.clone(), context.dispatcher.clone()));
-    tasks.spawn(database_journal::check_regularly(shards.clone(), context.dispatcher.clone()));
-    let dialler = CampaignDialler {
-        shards: shards.clone(),
-        dispatcher: context.dispatcher.clone(),
-        metrics: metrics.campaigns.clone(),
-    };
-    tasks.spawn(dialler.run());
-    // This task only finds the tenants that need a hub. The hubs run on the I/O runtime.
-    tasks.spawn(context.conversations.clone().run());
 
     // Audio files and erasures must reach every node's disk.
-    let synthesiser = PromptSynthesiser {
-        dispatcher: context.dispatcher.clone(),
-        audio_store: context.audio_store.clone(),
-        directory: directory.clone(),
-    };
-    tasks.spawn_on(synthesiser.run(), &context.io_runtime);
     let audio = AudioSync {
         audio_store: context.audio_store.clone(),
         directory: directory.clone(),
         metrics: Arc::clone(metrics),
     };
     tasks.spawn_on(audio.run(), &context.io_runtime);
-    let uploader = AudioUploader {
-        audio_store: context.audio_store.clone(),
-        object_store: context.audio_store.object_store.clone(),
-        voicemails: VoicemailService::new(context.audio_store.clone()),
-    };
-    tasks.spawn_on(uploader.run(), &context.io_runtime);
     tasks.spawn(context.erasure.clone().run());
-
-    // The workers schedule the background jobs, for which the directory's leader supplies the keys
-    // and the settings.
-    let recordings =
-        RecordingTasks { shards: shards.clone(), dispatcher: context.dispatcher.clone() };
-    tasks.spawn(KeyMaintenance::new(recordings.clone(), metrics.recordings.clone()).run());
-    let sms = SmsTasks::new(config, shards, &context.dispatcher);
-    let coordinator = JobCoordinator {
-        shards: shards.clone(),
-        dispatcher: context.dispatcher.clone(),
-        metrics: Arc::clone(metrics),
-        erasures: ErasureReplay::new(shards.clone(), context.dispatcher.clone()),
-        recordings,
-        transcriptions: TranscriptionTasks {
-            dispatcher: context.dispatcher.clone(),
-            audio_store: context.audio_store.clone(),
-        },
-        webhooks: WebhookTasks::new(config, shards, &context.dispatcher),
-        sms: SmsPolls::new(sms, metrics.sms.clone()),
-        state: Default::default(),
-    };
-    tasks.spawn_on(coordinator.run(), &context.io_runtime);
-
-    // Calls, alerts and scheduled reports need lookups and e-mails, which work without a database.
-    let lookups = HttpLookupRunner::new(
-        shards.clone(),
-        context.dispatcher.clone(),
-        OutboundHttpContextBuilder::new(config, shards.clone()),
-        metrics.lookups.clone(),
-    );
-    let mailer = VoicemailMailer::new(VoicemailSender {
-        dispatcher: context.dispatcher.clone(),
-        audio_store: context.audio_store.clone(),
-        permits: context.email_permits.clone(),
-        metrics: metrics.emails.clone(),
-    });
-    let reports = ReportMailer {
-        dispatcher: context.dispatcher.clone(),
-        shards: shards.clone(),
-        permits: context.email_permits.clone(),
-        metrics: metrics.emails.clone(),
-    };
-    tasks.spawn(reports.run());
-    tasks.spawn(alert_evaluator::run(shards.clone()));
-    let alerts = AlertMailer {
-        dispatcher: context.dispatcher.clone(),
-        shards: shards.clone(),
-        permits: context.email_permits.clone(),
-        metrics: metrics.emails.clone(),
-    };
-    tasks.spawn_on(
-        ExternalRequestDispatcher::new(
-            shards.clone(),
-            events.external_requests,
-            context.dispatcher.clone(),
-            OutboundHttpContextBuilder::new(config, shards.clone()),
-            lookups,
-            mailer,
-            alerts,
-        )
-        .run(),
-        &context.io_runtime,
-    );
 
     tasks.spawn_on(context.dependencies.clone().run(), &context.io_runtime);
 

@@ -56,7 +56,7 @@ struct Pings {
 }
 
 /// The node's services behind their layers.
-pub(super) trait GrpcService:
+pub trait GrpcService:
     Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future: Send>
     + Clone
     + Send
@@ -73,14 +73,14 @@ impl<S> GrpcService for S where
 }
 
 /// The node's running gRPC server. Dropping it begins to close the connections.
-pub(super) struct GrpcServer {
+pub struct GrpcServer {
     /// The listener and each open connection hold a receiver.
     close: watch::Sender<()>,
 }
 
 impl GrpcServer {
     /// Serves the accepted connections on the current runtime and on `io_runtime`.
-    pub(super) fn start(
+    pub fn start(
         mut accepted: IncomingConnections,
         service: impl GrpcService,
         io_runtime: Handle,

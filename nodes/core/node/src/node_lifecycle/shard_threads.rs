@@ -34,7 +34,6 @@ use crate::{
     core::ShardCore,
     directory::GatewayConfigRevision,
     disk_failure::exit_on_disk_failure,
-    external_requests::QUEUED_REQUESTS_MAX,
     membership_view::MembershipView,
     metrics::NodeMetrics,
     monotonic_clock::now_us,
@@ -46,6 +45,9 @@ use crate::{
     tenant_placement::TenantPlacement,
 };
 
+/// Maximum number of routing requests, HTTP lookups and e-mails that wait to be dispatched. Further
+/// ones are dropped and time out in the ACD state machine.
+const QUEUED_REQUESTS_MAX: usize = 1_024;
 /// Maximum time for writing the remaining data at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -78,7 +78,7 @@ impl PlacementObservationState {
 impl PlacementObservations {
     /// Combines the registered nodes and tenants with the state that the scheduler has observed,
     /// for the admin API.
-    pub(crate) fn view(
+    pub fn view(
         &self,
         membership: &MembershipView,
         members: &crate::cluster_members::ClusterMembers,
@@ -121,7 +121,7 @@ impl PlacementObservations {
 
     /// Returns the reasons why the cluster cannot be upgraded to `cluster_version`: one message for
     /// each node that does not support that version or does not respond.
-    pub(crate) fn upgrade_blockers(
+    pub fn upgrade_blockers(
         &self,
         cluster_version: u32,
         membership: &MembershipView,
@@ -149,7 +149,7 @@ impl PlacementObservations {
 
     /// Chooses the initial voters of a new shard from the live nodes, preferring different zones
     /// and fewer replicas.
-    pub(crate) fn choose_initial_voters(&self, replicas: usize) -> Vec<u64> {
+    pub fn choose_initial_voters(&self, replicas: usize) -> Vec<u64> {
         self.with(|state| {
             cluster::replica_placement::choose_initial_voters(&state.cluster, replicas)
         })
@@ -158,7 +158,7 @@ impl PlacementObservations {
 
 /// Returns the number for a new shard. A number is skipped if a tenant on another shard has the
 /// same number.
-pub(crate) fn next_shard(membership: &MembershipView) -> u32 {
+pub fn next_shard(membership: &MembershipView) -> u32 {
     let taken = |shard: &u32| {
         membership.tenants.iter().any(|row| row.number == *shard && row.shard != *shard)
     };

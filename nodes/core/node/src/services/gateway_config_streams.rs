@@ -20,7 +20,7 @@ use crate::{
 
 /// Streams configuration updates to all gateways that are connected to this node.
 #[derive(Clone)]
-pub struct GatewayConfigStreams {
+pub(crate) struct GatewayConfigStreams {
     owners: ShardActorMap,
     members: ClusterMembers,
     directory: watch::Receiver<GatewayConfigRevision>,
@@ -47,7 +47,7 @@ impl GatewayConfigStreams {
     /// Creates the service. `directory` publishes the current revision of the configuration that
     /// gateways receive.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         owners: ShardActorMap,
         members: ClusterMembers,
         directory: watch::Receiver<GatewayConfigRevision>,

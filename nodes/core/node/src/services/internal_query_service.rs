@@ -20,7 +20,7 @@ use crate::{
 
 /// The implementation of the `Query` gRPC service.
 #[derive(Clone)]
-pub struct InternalQueryService {
+pub(crate) struct InternalQueryService {
     pub(crate) queries: LocalReplicaQueries,
     pub(crate) refused_calls: RefusedCallReports,
     pub(crate) spools: SpoolReports,

@@ -49,7 +49,7 @@ pub(super) fn overloaded() -> Status {
 
 /// Maximum number of commands in one gRPC message of a `Submit` stream. A larger message ends the
 /// stream.
-pub const SUBMISSIONS_PER_MESSAGE_MAX: usize = 4_096;
+pub(crate) const SUBMISSIONS_PER_MESSAGE_MAX: usize = 4_096;
 
 /// Maximum number of agents whose busy lamp (BLF) and message waiting (MWI) state one gRPC stream
 /// may watch.
@@ -60,7 +60,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The implementation of the `Shard` gRPC service.
 #[derive(Clone)]
-pub struct ShardService {
+pub(crate) struct ShardService {
     owners: ShardActorMap,
     directory_streams: GatewayConfigStreams,
     refused: RefusedCallReports,
@@ -72,7 +72,7 @@ pub struct ShardService {
 impl ShardService {
     /// Creates a service that forwards requests to these shard actors.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         owners: ShardActorMap,
         directory_streams: GatewayConfigStreams,
         refused_calls: RefusedCallReports,

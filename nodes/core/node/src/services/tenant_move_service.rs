@@ -15,7 +15,7 @@ use crate::{
 
 /// The implementation of the `Tenancy` gRPC service.
 #[derive(Clone)]
-pub struct TenantMoveService(pub(crate) TenantTransferHandler);
+pub(crate) struct TenantMoveService(pub(crate) TenantTransferHandler);
 
 #[async_macros::grpc_service]
 impl tenancy_server::Tenancy for TenantMoveService {

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Maximum time that a client waits for an election before it is told that there is no leader.
-pub(crate) const ELECTION_WAIT: Duration = Duration::from_secs(1);
+pub const ELECTION_WAIT: Duration = Duration::from_secs(1);
 
 impl ShardRouter {
     /// Commits a change to the cluster directory (shard 0). Retries reuse the same ID, so the
@@ -103,7 +103,7 @@ impl ShardRouter {
     /// # Errors
     ///
     /// Returns the leader's error, or `Unavailable` if there is no leader.
-    pub(crate) async fn run_at_directory_leader<Q, R, Here, There>(
+    pub async fn run_at_directory_leader<Q, R, Here, There>(
         &self,
         request: Request<Q>,
         wait: Duration,

@@ -44,7 +44,7 @@ impl ShardRouter {
     /// # Errors
     ///
     /// Returns a leader hint, which is empty if the outcome is unknown.
-    pub(crate) async fn write_audit_at_leader(
+    pub async fn write_audit_at_leader(
         &self,
         request: WriteAuditRequest,
     ) -> Result<Result<WriteAuditReply, Rejection>, NotLeader> {
@@ -141,7 +141,7 @@ fn cluster_version_as_leader(core: &ShardCore) -> Result<Option<u32>, NotLeader>
 }
 
 /// Converts the reason why shard 0 rejected an audit record into a gRPC status.
-pub(crate) fn audit_rejection_status(rejection: &Rejection) -> tonic::Status {
+pub fn audit_rejection_status(rejection: &Rejection) -> tonic::Status {
     match rejection.code() {
         RejectionCode::LimitReached => tonic::Status::resource_exhausted(rejection.detail.clone()),
         _ => tonic::Status::internal(rejection.detail.clone()),

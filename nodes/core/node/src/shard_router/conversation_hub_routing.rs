@@ -12,7 +12,7 @@ impl ShardRouter {
     /// Sends a request until a hub has answered it. `local` answers for this node.
     ///
     /// An attempt may use all the time, because the channels' pings reveal a leader that hangs.
-    pub(crate) async fn at_conversation_hub<F>(
+    pub async fn at_conversation_hub<F>(
         &self,
         tenant: u32,
         wait: Duration,

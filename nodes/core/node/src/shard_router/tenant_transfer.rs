@@ -21,11 +21,10 @@ use crate::{
 /// contains the tenant's unchanged status and no error.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// Size in bytes of one chunk of a tenant's state, which becomes one log entry.
-pub(crate) const CHUNK_BYTES: usize = 256 << 10;
+pub const CHUNK_BYTES: usize = 256 << 10;
 
 /// A stream of chunks of a tenant's state.
-pub(crate) type TenantChunkStream =
-    Pin<Box<dyn Stream<Item = Result<TenantStateChunk, Status>> + Send>>;
+pub type TenantChunkStream = Pin<Box<dyn Stream<Item = Result<TenantStateChunk, Status>> + Send>>;
 
 /// Runs the steps of tenant moves on this node's replicas.
 #[derive(Clone)]
@@ -162,10 +161,7 @@ impl ShardRouter {
     }
 
     /// Returns a client for the `Tenancy` service of one node.
-    pub(crate) fn tenancy_client(
-        &self,
-        endpoint: &str,
-    ) -> TenancyClient<tonic::transport::Channel> {
+    pub fn tenancy_client(&self, endpoint: &str) -> TenancyClient<tonic::transport::Channel> {
         TenancyClient::new(self.channels.channel(endpoint))
     }
 }

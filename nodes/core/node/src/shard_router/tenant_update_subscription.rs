@@ -15,7 +15,7 @@ impl ShardRouter {
     /// # Errors
     ///
     /// Fails if no leader responds in time.
-    pub(crate) async fn watch_tenant(
+    pub async fn watch_tenant(
         &self,
         tenant: u32,
         wait: Duration,

@@ -22,7 +22,7 @@ pub fn is_tenant_panic() -> bool {
 
 /// Runs `work`, and returns `None` if it panics. The caller must then discard everything that
 /// `work` could change.
-pub(crate) fn catch_tenant_panic<T>(work: impl FnOnce() -> T) -> Option<T> {
+pub fn catch_tenant_panic<T>(work: impl FnOnce() -> T) -> Option<T> {
     let was_catching = IS_CATCHING.replace(true);
     let result = catch_unwind(AssertUnwindSafe(work));
     IS_CATCHING.set(was_catching);

@@ -30,7 +30,7 @@ pub(super) struct RecoveryState {
 }
 
 /// Returns the sequence number for a new recovery, which supersedes an unfinished one.
-pub(crate) const fn next_recovery(last: u64) -> u64 {
+pub const fn next_recovery(last: u64) -> u64 {
     (last + 1) | 1
 }
 

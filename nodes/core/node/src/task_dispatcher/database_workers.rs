@@ -25,7 +25,7 @@ const SECOND_SQLITE_WORKER: &str = "another worker already writes this cluster's
 
 /// What the directory says about the cluster's history database.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) enum DatabaseAttachment {
+pub enum DatabaseAttachment {
     /// This node has not caught up with the directory yet.
     #[default]
     Unknown,
@@ -39,51 +39,52 @@ pub(crate) enum DatabaseAttachment {
 
 impl TaskDispatcher {
     /// Returns whether the cluster has a history database, even if it is unavailable at the moment.
-    pub(crate) fn has_database(&self) -> bool {
+    pub fn has_database(&self) -> bool {
         !matches!(self.state().check_database(), Err(WorkerTaskError::NotConfigured(_)))
     }
 
     /// Returns the IDs of the workers' streams through which the database is available now.
-    pub(crate) fn database_streams(&self) -> Vec<u64> {
+    pub fn database_streams(&self) -> Vec<u64> {
         self.state().database_streams()
     }
 
     /// Tells the dispatcher which database the directory names.
-    pub(crate) fn set_database(&self, attachment: DatabaseAttachment) {
+    pub fn set_database(&self, attachment: DatabaseAttachment) {
         let mut state = self.state();
         state.database = attachment;
         state.database_contents = DatabaseContents::default();
     }
 
     /// Tells the dispatcher the cluster version, which it passes on with every task.
-    pub(crate) fn set_cluster_version(&self, version: u32) {
+    pub fn set_cluster_version(&self, version: u32) {
         self.state().cluster_version = version;
     }
 
     /// Returns true if a connected worker with a database does not support a cluster version.
-    pub(crate) fn has_database_worker_below(&self, version: u32) -> bool {
+    pub fn has_database_worker_below(&self, version: u32) -> bool {
         self.state().database_workers().any(|(_, status)| !supports(status, version))
     }
 
-    pub(crate) fn set_database_contents(&self, contents: DatabaseContents) {
+    /// Stores what a check has found in the database.
+    pub fn set_database_contents(&self, contents: DatabaseContents) {
         self.state().database_contents = contents;
     }
 
     /// Returns what the database held at this node's last check.
-    pub(crate) fn database_contents(&self) -> DatabaseContents {
+    pub fn database_contents(&self) -> DatabaseContents {
         self.state().database_contents.clone()
     }
 
     /// Returns the IDs of the databases that the connected workers have reached, starting with the
     /// worker that connected first.
-    pub(crate) fn offered_databases(&self) -> Vec<String> {
+    pub fn offered_databases(&self) -> Vec<String> {
         let state = self.state();
         let ids = state.database_workers().map(|(_, status)| status.id.clone());
         ids.filter(|id| !id.is_empty()).collect()
     }
 
     /// Counts the connected workers whose database the cluster does not use.
-    pub(crate) fn refused_database_workers(&self) -> usize {
+    pub fn refused_database_workers(&self) -> usize {
         let state = self.state();
         state.database_workers().filter(|(_, status)| state.refusal(status).is_some()).count()
     }

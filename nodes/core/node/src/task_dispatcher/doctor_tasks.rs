@@ -10,7 +10,7 @@ use super::{AssignedWorkerTask, TaskDispatcher, WorkerTaskError};
 
 impl TaskDispatcher {
     /// Returns the workers that accept tasks. The embedded worker gets the ID of this node.
-    pub(crate) fn connected_workers(&self, node_id: &str) -> Vec<ConnectedProcess> {
+    pub fn connected_workers(&self, node_id: &str) -> Vec<ConnectedProcess> {
         let (_, properties) = TaskRequest::from(Doctor(DoctorTask::default())).into_parts();
         let state = self.state();
         let streams = state.streams.iter();
@@ -34,7 +34,7 @@ impl TaskDispatcher {
 
     /// Runs a task on the worker with this stream. The task takes no share of a budget, so that it
     /// also runs while the budgets are exhausted.
-    pub(crate) async fn run_doctor_task(
+    pub async fn run_doctor_task(
         &self,
         stream_id: u64,
         task: DoctorTask,

@@ -13,19 +13,23 @@ pub(super) const ERROR_CHARS_MAX: usize = 1_000;
 
 /// The reason why a task produced no output.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum WorkerTaskError {
+pub enum WorkerTaskError {
+    /// No worker is attached.
     #[error("no worker is available; run `cordboard worker` or set --embedded-worker true")]
     NoWorker,
     /// Workers are attached, but none has this capability.
     #[error("{}", missing_configuration(*.0))]
     NotConfigured(WorkerCapability),
+    /// The worker's stream ended, and no other worker could take the task.
     #[error("the worker stopped before it finished the task")]
     WorkerLost,
     /// The tenant has used up its share of the task's budget.
     #[error(transparent)]
     OverShare(#[from] fair_share::Refused),
+    /// The task's deadline has passed.
     #[error("the task timed out")]
     TimedOut,
+    /// The result is not the task's declared output.
     #[error("the worker returned an invalid result")]
     InvalidResult,
     /// An outbound HTTP request failed. The text gives the cause, such as the HTTP status, and
@@ -45,7 +49,7 @@ pub(crate) enum WorkerTaskError {
 
 impl WorkerTaskError {
     /// Marks a span as failed, unless the error is an ordinary answer.
-    pub(crate) fn record_in(&self, span: &Span) {
+    pub fn record_in(&self, span: &Span) {
         match self {
             Self::Http(LookupError::NotFound | LookupError::Incomplete, _) | Self::Refused(..) => {}
             Self::Http(kind, _) => span.fail(kind.label(), self),
@@ -61,7 +65,7 @@ impl WorkerTaskError {
     }
 
     /// Returns the failure or the refusal that a worker has sent instead of a task's output.
-    pub(crate) fn reported_in(output: &Output) -> Option<Self> {
+    pub fn reported_in(output: &Output) -> Option<Self> {
         match output {
             Output::Failure(failure) => Some(match failure.reason.as_ref()? {
                 Reason::Http(error) => {

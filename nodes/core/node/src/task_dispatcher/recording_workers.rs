@@ -7,13 +7,13 @@ use super::{TaskDispatcher, TaskDispatcherState, WorkerTaskError};
 
 impl TaskDispatcher {
     /// Counts the workers that can run a recording task now.
-    pub(crate) fn recording_workers(&self) -> usize {
+    pub fn recording_workers(&self) -> usize {
         self.state().recording_streams().len()
     }
 
     /// Returns whether a connected worker is set up for recordings, even if its database is
     /// unavailable at the moment.
-    pub(crate) fn has_recording_worker(&self) -> bool {
+    pub fn has_recording_worker(&self) -> bool {
         self.state().has_recording_worker()
     }
 }

@@ -7,7 +7,7 @@ use super::{TaskDispatcher, TaskDispatcherState, WorkerTaskError};
 
 impl TaskDispatcher {
     /// Counts the workers that can run a transcription task now.
-    pub(crate) fn transcription_workers(&self) -> usize {
+    pub fn transcription_workers(&self) -> usize {
         self.state().transcription_streams().len()
     }
 }

@@ -8,7 +8,7 @@ use super::TaskDispatcher;
 
 /// What the workers that would synthesise a prompt can speak.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum TtsLanguages {
+pub enum TtsLanguages {
     /// No worker is attached, or an engine does not list its languages.
     Unknown,
     /// Workers are attached, but none has an engine.
@@ -19,7 +19,7 @@ pub(crate) enum TtsLanguages {
 
 impl TaskDispatcher {
     /// Returns the languages in which this node's workers can synthesise prompts.
-    pub(crate) fn tts_languages(&self) -> TtsLanguages {
+    pub fn tts_languages(&self) -> TtsLanguages {
         let state = self.state();
         let workers = || state.streams.values().filter(|it| it.accepts(TaskPriority::Background));
         let engines = || workers().filter(|it| it.capabilities.contains(&WorkerCapability::Tts));

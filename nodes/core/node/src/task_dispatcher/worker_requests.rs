@@ -15,14 +15,14 @@ pub(crate) type RequestQueue<R> = Option<mpsc::Sender<(u64, R)>>;
 
 /// The queues are separate, because the answer to a job's request can wait for the journal.
 #[derive(Default)]
-pub(crate) struct RequestQueues {
-    pub(crate) journal: RequestQueue<JournalRequest>,
-    pub(crate) jobs: RequestQueue<JobRequest>,
+pub struct RequestQueues {
+    pub journal: RequestQueue<JournalRequest>,
+    pub jobs: RequestQueue<JobRequest>,
 }
 
 impl TaskDispatcher {
     /// Answers the requests in one queue until the node stops, at most `running_max` at once.
-    pub(crate) async fn answer_requests<R, F>(
+    pub async fn answer_requests<R, F>(
         &self,
         queue: fn(&mut RequestQueues) -> &mut RequestQueue<R>,
         running_max: usize,
@@ -50,7 +50,7 @@ impl TaskDispatcher {
     }
 
     /// Sends each worker that has the history database the jobs that it may run.
-    pub(crate) fn send_job_schedule(&self, schedule: &JobSchedule) {
+    pub fn send_job_schedule(&self, schedule: &JobSchedule) {
         for id in self.database_streams() {
             let schedule = node_message::Kind::JobSchedule(self.runnable_jobs(schedule, Some(id)));
             self.update_stream(id, |stream| stream.send(schedule));
@@ -58,7 +58,7 @@ impl TaskDispatcher {
     }
 
     /// Returns the jobs that the worker with this stream may run, or that any worker may run.
-    pub(crate) fn runnable_jobs(&self, schedule: &JobSchedule, stream: Option<u64>) -> JobSchedule {
+    pub fn runnable_jobs(&self, schedule: &JobSchedule, stream: Option<u64>) -> JobSchedule {
         let state = self.state();
         let is_separate = |id: &u64| state.streams.get(id).is_some_and(|it| !it.is_embedded);
         let kinds = jobs::KINDS.iter().filter(|kind| {

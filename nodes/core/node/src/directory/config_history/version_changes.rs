@@ -12,17 +12,18 @@ const NAMED_DOCUMENTS_MAX: usize = 20;
 
 /// The versions that a client asks for and may see.
 #[derive(Debug, Default)]
-pub(crate) struct VersionFilter {
+pub struct VersionFilter {
     /// The only tenant whose documents are visible, or `None` for all tenants.
-    pub(crate) tenant: Option<String>,
+    pub tenant: Option<String>,
     /// The time of the oldest visible version.
-    pub(crate) since_ms: u64,
-    pub(crate) request: ListVersionsRequest,
+    pub since_ms: u64,
+    /// The client's own filters and limit.
+    pub request: ListVersionsRequest,
 }
 
 impl VersionFilter {
     /// Returns whether the client may see a document.
-    pub(crate) fn is_visible(&self, document: &Document) -> bool {
+    pub fn is_visible(&self, document: &Document) -> bool {
         self.tenant.as_ref().is_none_or(|tenant| *tenant == document.tenant)
     }
 }
@@ -30,7 +31,7 @@ impl VersionFilter {
 impl ConfigHistory {
     /// Returns the matching versions with their changes, newest first. It reads the whole history,
     /// so it must not run on an actor's thread.
-    pub(crate) fn list_with_changes(
+    pub fn list_with_changes(
         &self,
         current: &DocumentStore,
         filter: &VersionFilter,
@@ -91,7 +92,7 @@ impl ConfigHistory {
     }
 
     /// Returns the documents that are deleted now, as they were when they were last deleted.
-    pub(crate) fn deleted_documents<'a>(
+    pub fn deleted_documents<'a>(
         &'a self,
         current: &DocumentStore,
     ) -> BTreeMap<&'a ConfigKey, &'a Arc<Document>> {

@@ -1,0 +1,295 @@
+//! The `Conversations` gRPC service for agents, supervisors and API clients, and the
+//! `ConversationHub` service, through which nodes reach each other's hubs.
+//!
+//! A conversation's routing state comes from the shard, and its messages from the message store. Only
+//! sending, typing and long polls need the tenant's hub.
+
+mod access;
+mod actions;
+mod customer_contacts;
+mod lists;
+mod sending;
+
+use std::{sync::Arc, time::Duration};
+
+use auth::AuthenticatedUser;
+use node::{idempotent_attempt, rbac, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
+use node_api::{
+    access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
+    grpc_errors::not_found_status, read_audit::ReadAudit, tenant_scope::TenantScope,
+};
+use node_api_history::history_service::HistoryService;
+use node_tasks::conversation_hub::{ConversationHubs, ConversationTenant, set_live_state};
+use proto::v1::{
+    ActOnConversationRequest, Conversation, ConversationAttachment, ConversationChange,
+    GetConversationAttachmentRequest, GetConversationRequest, HubRequest, HubResponse,
+    ListCustomerContactsRequest, ListCustomerContactsResponse, ListOpenConversationsRequest,
+    ListOpenConversationsResponse, ListSavedRepliesRequest, ListSavedRepliesResponse,
+    LiveConversation, LiveConversationList, LiveConversationQuery, MessageRange, MessageReceipt,
+    PostInboxMessageRequest, SearchConversationsRequest, SearchConversationsResponse,
+    SendConversationMessageRequest, SetTypingRequest, SetTypingResponse, WaitForMessagesRequest,
+    WaitForMessagesResponse, conversation_hub_server, conversations_server,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
+};
+use tokio::time::timeout;
+use tonic::{Request, Response, Status};
+
+/// Maximum number of conversations in one long poll.
+const POLLED_CONVERSATIONS_MAX: usize = 100;
+/// How long a response waits for stored values that it can do without.
+const OPTIONAL_READ_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The implementation of the `Conversations` gRPC service.
+pub(crate) struct ConversationsService {
+    hubs: ConversationHubs,
+    querier: ClusterQuerier,
+    history: HistoryService,
+    reads: ReadAudit,
+}
+
+/// The implementation of the `ConversationHub` gRPC service.
+pub(crate) struct ConversationHubService(pub(crate) ConversationHubs);
+
+/// Who makes a request, and in which tenant.
+struct Client {
+    tenant: ConversationTenant,
+    access: TenantAccessLevel,
+    /// The name of the user, the API token or the certificate. It is empty in a cluster without TLS.
+    name: String,
+    /// The logged-in user. It is `None` for an API token and for a certificate.
+    user: Option<Arc<AuthenticatedUser>>,
+}
+
+#[async_macros::grpc_service]
+impl conversations_server::Conversations for ConversationsService {
+    async fn post_inbox_message(
+        &self,
+        request: Request<PostInboxMessageRequest>,
+    ) -> Result<Response<MessageReceipt>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.post(client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn search_conversations(
+        &self,
+        request: Request<SearchConversationsRequest>,
+    ) -> Result<Response<SearchConversationsResponse>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.search(&client, &request)).await.map(Response::new)
+    }
+
+    async fn list_open_conversations(
+        &self,
+        request: Request<ListOpenConversationsRequest>,
+    ) -> Result<Response<ListOpenConversationsResponse>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.list_open(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn get_conversation(
+        &self,
+        request: Request<GetConversationRequest>,
+    ) -> Result<Response<Conversation>, Status> {
+        let client = self.client(&request).await?;
+        let &GetConversationRequest { conversation_id: id, after } = request.get_ref();
+        let range = MessageRange { conversation: id, after, limit: u32::MAX };
+        let stored = self.hubs.read(&client.tenant, None, vec![range]).await?.pop();
+        let mut conversation = stored.ok_or_else(|| conversation_not_found(id))?;
+        let live = self.live(&client, id).await?;
+
+        let last = Box::pin(self.require_readable(&client, id, live.as_ref())).await?;
+        conversation.last_message = conversation.last_message.min(last);
+        conversation.messages.retain(|message| message.number <= last);
+        if !conversation.messages.is_empty() {
+            let method = "Conversations.GetConversation";
+            self.audit_read(&request, method, &client, id, live.as_ref()).await?;
+        }
+        set_live_state(&mut conversation, live.as_ref());
+        Ok(Response::new(conversation))
+    }
+
+    async fn wait_for_messages(
+        &self,
+        request: Request<WaitForMessagesRequest>,
+    ) -> Result<Response<WaitForMessagesResponse>, Status> {
+        let client = self.client(&request).await?;
+        let WaitForMessagesRequest { conversations, wait_seconds } = request.get_ref();
+        if conversations.len() > POLLED_CONVERSATIONS_MAX {
+            return Err(Status::invalid_argument(format!(
+                "conversations: one request can wait for {POLLED_CONVERSATIONS_MAX} conversations"
+            )));
+        }
+        let wait = Duration::from_secs((*wait_seconds).into());
+        let mut changes = self.hubs.wait(client.tenant.number, conversations, wait, false).await?;
+
+        // Access is checked afterwards, because a transfer during the wait takes it away.
+        for change in &mut changes {
+            let Some(stored) = &change.conversation else { continue };
+            let (id, live) = (stored.id, change.live.as_ref());
+            let last = Box::pin(self.last_readable(&client, id, live)).await?;
+            if last.is_none_or(|last| last < stored.last_message) {
+                let cursor = conversations.iter().find(|it| it.conversation_id == id).cloned();
+                *change = ConversationChange { cursor, gone: true, ..Default::default() };
+            } else if !stored.messages.is_empty() {
+                let method = "Conversations.WaitForMessages";
+                self.audit_read(&request, method, &client, id, live).await?;
+            }
+        }
+        Ok(Response::new(WaitForMessagesResponse { changes }))
+    }
+
+    async fn send_conversation_message(
+        &self,
+        request: Request<SendConversationMessageRequest>,
+    ) -> Result<Response<MessageReceipt>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.send(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn set_typing(
+        &self,
+        request: Request<SetTypingRequest>,
+    ) -> Result<Response<SetTypingResponse>, Status> {
+        let (client, id) = (self.client(&request).await?, request.get_ref().conversation_id);
+        let live = self.live(&client, id).await?.ok_or_else(|| conversation_not_open(id))?;
+        client.require_writable(Some(&live), false)?;
+        let name = if client.name.is_empty() { "somebody" } else { &client.name };
+        self.hubs.set_typing(client.tenant.number, id, name).await?;
+        Ok(Response::new(SetTypingResponse {}))
+    }
+
+    async fn act_on_conversation(
+        &self,
+        request: Request<ActOnConversationRequest>,
+    ) -> Result<Response<Conversation>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.act(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn get_conversation_attachment(
+        &self,
+        request: Request<GetConversationAttachmentRequest>,
+    ) -> Result<Response<ConversationAttachment>, Status> {
+        let client = self.client(&request).await?;
+        let &GetConversationAttachmentRequest { conversation_id: id, number, index } =
+            request.get_ref();
+        let live = self.live(&client, id).await?;
+        if Box::pin(self.require_readable(&client, id, live.as_ref())).await? < number {
+            return Err(client.refusal("that message"));
+        }
+        let file = self.hubs.attachment(&client.tenant, id, number, index).await?;
+        let method = "Conversations.GetConversationAttachment";
+        self.audit_read(&request, method, &client, id, live.as_ref()).await?;
+        Ok(Response::new(file))
+    }
+
+    async fn list_customer_contacts(
+        &self,
+        request: Request<ListCustomerContactsRequest>,
+    ) -> Result<Response<ListCustomerContactsResponse>, Status> {
+        let client = self.client(&request).await?;
+        let contacts = Box::pin(self.customer_contacts(&client, &request)).await?;
+        Ok(Response::new(ListCustomerContactsResponse { contacts }))
+    }
+
+    async fn list_saved_replies(
+        &self,
+        request: Request<ListSavedRepliesRequest>,
+    ) -> Result<Response<ListSavedRepliesResponse>, Status> {
+        let replies = lists::saved_replies(&self.client(&request).await?);
+        Ok(Response::new(ListSavedRepliesResponse { replies }))
+    }
+}
+
+#[async_macros::grpc_service]
+impl conversation_hub_server::ConversationHub for ConversationHubService {
+    async fn forward(&self, request: Request<HubRequest>) -> Result<Response<HubResponse>, Status> {
+        self.0.answer(request.into_inner()).await.map(Response::new)
+    }
+}
+
+impl ConversationsService {
+    pub(crate) fn new(
+        hubs: ConversationHubs,
+        shards: &ShardRouter,
+        dispatcher: TaskDispatcher,
+    ) -> Self {
+        Self {
+            hubs,
+            querier: ClusterQuerier { shards: shards.clone() },
+            history: HistoryService { queries: shards.queries().clone(), dispatcher },
+            reads: ReadAudit::new(shards.clone(), "no message was returned"),
+        }
+    }
+
+    async fn client<T>(&self, request: &Request<T>) -> Result<Client, Status> {
+        let user = request.extensions().get::<Arc<AuthenticatedUser>>();
+        let name = user.map_or_else(|| rbac::requester_name(request, ""), |it| it.name.clone());
+        let tenant = TenantScope::wire_name_of(request)?;
+        Ok(Client {
+            tenant: self.hubs.tenant(&tenant).await?,
+            access: TenantAccessLevel::of(request),
+            name,
+            user: user.filter(|user| !user.is_api_token()).cloned(),
+        })
+    }
+
+    /// Returns the routing state of a conversation, or `None` if it is not open.
+    async fn live(&self, client: &Client, id: u64) -> Result<Option<LiveConversation>, Status> {
+        let query = LiveConversationQuery { ids: vec![id], limit: 1, ..Default::default() };
+        Ok(self.query_shard(client, query).await?.conversations.pop())
+    }
+
+    async fn query_shard(
+        &self,
+        client: &Client,
+        query: LiveConversationQuery,
+    ) -> Result<LiveConversationList, Status> {
+        let query = self.querier.query(client.tenant.number, PeerQuery::Conversations(query));
+        match Box::pin(query).await? {
+            PeerQueryResult::Conversations(list) => Ok(list),
+            _ => Err(Status::internal("the shard leader returned no list of conversations")),
+        }
+    }
+
+    /// Returns stored conversations without their messages, or none if the database is slow or down.
+    /// Routing needs no database, so supervisors can see and move conversations during its outage.
+    async fn headers_if_available(&self, client: &Client, ids: &[u64]) -> Vec<Conversation> {
+        if ids.is_empty() {
+            return Vec::new();
+        }
+        let ranges = ids.iter().copied().map(header_range).collect();
+        let reading = idempotent_attempt::repeatable(self.hubs.read(&client.tenant, None, ranges));
+        timeout(OPTIONAL_READ_TIMEOUT, reading).await.ok().and_then(Result::ok).unwrap_or_default()
+    }
+
+    /// Returns a stored conversation without its messages.
+    async fn header(&self, client: &Client, id: u64) -> Result<Conversation, Status> {
+        let reading = self.hubs.read(&client.tenant, None, vec![header_range(id)]);
+        idempotent_attempt::repeatable(reading)
+            .await?
+            .pop()
+            .ok_or_else(|| conversation_not_found(id))
+    }
+}
+
+impl Client {
+    fn scope(&self) -> TenantScope {
+        TenantScope::for_tenant(&self.tenant.name)
+    }
+}
+
+/// Selects a conversation without its messages.
+const fn header_range(conversation: u64) -> MessageRange {
+    MessageRange { conversation, after: 0, limit: 0 }
+}
+
+fn conversation_not_found(id: u64) -> Status {
+    not_found_status("conversation", &format!("{id:016x}"), "conversation search")
+}
+
+fn conversation_not_open(id: u64) -> Status {
+    Status::failed_precondition(format!(
+        "the conversation {id:016x} is not open; `cordctl conversation list` shows the open ones"
+    ))
+}

@@ -1,0 +1,138 @@
+//! Decides who may read and write a conversation, and audits those who read along.
+
+use api_types::TenantName;
+use node_api::{access_control::TenantAccessLevel, read_audit::AuditedRead};
+use node_api_history::history_service::visibility;
+use proto::v1::{ConversationState, HistoryVisibility, LiveConversation, SearchContactsRequest};
+use tonic::{Request, Status};
+
+use super::{Client, ConversationsService, header_range};
+
+impl Client {
+    pub(super) const fn is_agent(&self) -> bool {
+        matches!(self.access, TenantAccessLevel::Own(_))
+    }
+
+    /// Returns whether the logged-in user has the conversation or its offer.
+    pub(super) fn has(&self, live: &LiveConversation) -> bool {
+        self.user.as_ref().is_some_and(|user| user.name == live.agent)
+    }
+
+    /// Returns whether the client may read and control an open conversation. As for a call, its agent
+    /// decides, and only without one its queue.
+    pub(super) fn controls(&self, live: &LiveConversation) -> bool {
+        match live.agent.as_str() {
+            "" => !self.is_agent() && self.access.controls_queue(&live.queue),
+            agent => self.access.has_agent(agent),
+        }
+    }
+
+    /// Requires that the client may send a reply or a note. `live` is `None` if the conversation is closed.
+    pub(super) fn require_writable(
+        &self,
+        live: Option<&LiveConversation>,
+        is_note: bool,
+    ) -> Result<(), Status> {
+        let Some(live) = live else {
+            return match self.access {
+                TenantAccessLevel::All => Ok(()),
+                _ => Err(Status::failed_precondition(
+                    "the conversation is closed, so the message was not sent",
+                )),
+            };
+        };
+        if !self.controls(live) {
+            return Err(self.refusal("that conversation"));
+        }
+        let problem = match live.state() {
+            _ if is_note || !self.has(live) => return Ok(()),
+            ConversationState::Offered => "accept the conversation before you reply",
+            ConversationState::WrapUp => "the conversation has ended, so the reply was not sent",
+            _ => return Ok(()),
+        };
+        Err(Status::failed_precondition(problem))
+    }
+
+    pub(super) fn refusal(&self, what: &str) -> Status {
+        let permitted = match self.is_agent() {
+            true => "the conversations that they have or are offered",
+            false => "the conversations of their teams and queues",
+        };
+        let name = &self.name;
+        Status::permission_denied(format!("{name} has access only to {permitted}, not to {what}"))
+    }
+}
+
+impl ConversationsService {
+    /// Like [`Self::last_readable`], but fails if the client may read nothing.
+    pub(super) async fn require_readable(
+        &self,
+        client: &Client,
+        id: u64,
+        live: Option<&LiveConversation>,
+    ) -> Result<u32, Status> {
+        let last = Box::pin(self.last_readable(client, id, live)).await?;
+        last.ok_or_else(|| client.refusal("that conversation"))
+    }
+
+    /// Returns the number up to which the client may read a conversation's messages, if at all.
+    pub(super) async fn last_readable(
+        &self,
+        client: &Client,
+        id: u64,
+        live: Option<&LiveConversation>,
+    ) -> Result<Option<u32>, Status> {
+        if matches!(client.access, TenantAccessLevel::All)
+            || live.is_some_and(|live| client.controls(live))
+        {
+            return Ok(Some(u32::MAX));
+        }
+        if live.is_none() {
+            let visibility = self.visibility(client).await;
+            if !self.hubs.read(&client.tenant, visibility, vec![header_range(id)]).await?.is_empty()
+            {
+                return Ok(Some(u32::MAX));
+            }
+        }
+        if Box::pin(self.is_of_served_customer(client, id)).await? {
+            return Ok(Some(u32::MAX));
+        }
+
+        // A contact in the history shows its own messages, but none from after it was reopened.
+        let planner = self.history.contact_planner(client.scope(), client.access.clone()).await?;
+        let conversation_id = format!("{id:016x}");
+        let search =
+            planner.search(SearchContactsRequest { conversation_id, ..Default::default() });
+        let (page, _) = Box::pin(self.history.run(search)).await?;
+        Ok(page.contacts.iter().map(|contact| contact.last_message).max())
+    }
+
+    /// Returns the limits of the client's searches. An agent does not find the conversations that
+    /// wait in their queues.
+    pub(super) async fn visibility(&self, client: &Client) -> Option<HistoryVisibility> {
+        let mut visibility = visibility(&self.history.queries, &client.access).await?;
+        if client.is_agent() {
+            visibility.queues.clear();
+        }
+        Some(visibility)
+    }
+
+    /// Writes an audit record, unless the user reads a conversation that they have.
+    pub(super) async fn audit_read<T>(
+        &self,
+        request: &Request<T>,
+        method: &'static str,
+        client: &Client,
+        id: u64,
+        live: Option<&LiveConversation>,
+    ) -> Result<(), Status> {
+        if live.is_some_and(|live| client.has(live)) {
+            return Ok(());
+        }
+        let tenant = TenantName::new(&client.tenant.name).display_name();
+        let subject = format!("tenant {tenant}, conversation {id:016x}: read");
+        let object = subject.clone();
+        let read = AuditedRead { method, subject, object, is_always_recorded: false };
+        self.reads.record(request, read).await
+    }
+}

@@ -1,0 +1,185 @@
+//! Turns a client's action on a conversation into a command for the shard.
+
+use node_api::{cluster_querier::LEADER_TIMEOUT, grpc_errors::rejection_status};
+use node_tasks::conversation_hub::set_live_state;
+use proto::v1::{
+    AcceptConversation, ActOnConversationRequest, ChangeConversationPriority, CloseConversation,
+    ControlConversation, Conversation, ConversationAction, ConversationMessage,
+    ConversationMessageKind, DeclineConversation, EndConversationWrapUp, LiveConversation,
+    NewMessage, RejectionCode, SetConversationDisposition, TakeOverConversation,
+    TransferConversation, WaitForCustomer, command, control_conversation::Action,
+};
+use tonic::Status;
+
+use super::{Client, ConversationsService, conversation_not_open};
+
+/// The longest name, disposition or disposition note that may enter the Raft log. The shard's own
+/// limits are lower.
+const FIELD_BYTES_MAX: usize = 16 << 10;
+
+impl ConversationsService {
+    pub(super) async fn act(
+        &self,
+        client: &Client,
+        request: ActOnConversationRequest,
+    ) -> Result<Conversation, Status> {
+        let id = request.conversation_id;
+        let Some(live) = self.live(client, id).await? else {
+            self.header(client, id).await?;
+            return Err(conversation_not_open(id));
+        };
+        if !client.controls(&live) {
+            return Err(client.refusal("that conversation"));
+        }
+        let control = ControlConversation {
+            conversation: id,
+            agent: acting_agent(client, &request, &live)?,
+            by: client.name.clone(),
+            action: Some(action(&request, &live)?),
+        };
+
+        let is_transfer = request.action() == ConversationAction::Transfer;
+        if is_transfer {
+            check_target(client, &request)?;
+        }
+        // A refused transfer must leave no note, so the note follows it. A database that is down
+        // refuses the transfer now, while the user can still repeat both.
+        let has_note = is_transfer && !request.note.trim().is_empty();
+        if has_note {
+            self.header(client, id).await?;
+        }
+
+        let command = command::Kind::ControlConversation(control);
+        let submitting = self.querier.shards.submit(client.tenant.number, command, LEADER_TIMEOUT);
+        Box::pin(submitting).await?.map_err(|rejection| match rejection.code() {
+            RejectionCode::Stale => Status::failed_precondition(
+                "the customer has written again; read the new message first",
+            ),
+            RejectionCode::UnknownCall => conversation_not_open(id),
+            _ => rejection_status(&rejection),
+        })?;
+        if has_note {
+            let note = transfer_note(client, &live, request.note);
+            Box::pin(self.append(&client.tenant, note)).await.map_err(|status| {
+                Status::failed_precondition(format!(
+                    "the conversation was transferred, but its note may be missing: {}",
+                    status.message()
+                ))
+            })?;
+        }
+
+        let known = Conversation {
+            id,
+            inbox: live.inbox.clone(),
+            channel: live.channel,
+            ..Conversation::default()
+        };
+        let mut conversation =
+            self.headers_if_available(client, &[id]).await.pop().unwrap_or(known);
+        set_live_state(&mut conversation, Some(&live));
+        set_live_state(&mut conversation, self.live(client, id).await?.as_ref());
+        Ok(conversation)
+    }
+}
+
+/// Names a transfer's target if it does not exist, which the shard's rejection would not.
+fn check_target(client: &Client, request: &ActOnConversationRequest) -> Result<(), Status> {
+    let is_missing = |kind: &str, name: &str| {
+        !name.is_empty() && client.tenant.documents.find(kind, &client.tenant.name, name).is_none()
+    };
+    let ActOnConversationRequest { to_queue, to_agent, .. } = request;
+    let problem = if is_missing("Queue", to_queue) {
+        format!(
+            "to_queue: there is no queue {to_queue:?}; `cordctl queue list --channel all` lists them"
+        )
+    } else if is_missing("Agent", to_agent) {
+        format!("to_agent: there is no agent {to_agent:?}; `cordctl agent list` lists them")
+    } else {
+        return Ok(());
+    };
+    Err(Status::invalid_argument(problem))
+}
+
+/// Builds the note of a transfer. `before` is the state that the transfer has ended.
+fn transfer_note(client: &Client, before: &LiveConversation, text: String) -> NewMessage {
+    let (id, kind) = (
+        format!("transfer-{}-{}", before.since_ms, before.last_message),
+        ConversationMessageKind::Note.into(),
+    );
+    let note = client.sign(ConversationMessage { id, kind, text, ..Default::default() });
+    let (conversation, inbox) = (before.id, before.inbox.clone());
+    NewMessage { conversation, inbox, message: Some(note), ..NewMessage::default() }
+}
+
+/// Returns the agent in whose name the client acts, which is empty for a supervisor's intervention.
+fn acting_agent(
+    client: &Client,
+    request: &ActOnConversationRequest,
+    live: &LiveConversation,
+) -> Result<String, Status> {
+    use ConversationAction::{Accept, Decline, SetDisposition, SetPriority, TakeOver};
+    let action = request.action();
+    if client.is_agent() && matches!(action, TakeOver | SetPriority) {
+        return Err(Status::permission_denied(
+            "only a supervisor can take over a conversation or change its priority",
+        ));
+    }
+    if !request.agent.is_empty() {
+        client.access.require_agent(&request.agent)?;
+        if action == TakeOver {
+            client.access.require_to_act_as(&request.agent)?;
+        }
+        return Ok(request.agent.clone());
+    }
+
+    match (action, &client.user) {
+        (Accept | Decline | SetDisposition | TakeOver, Some(user)) => Ok(user.name.clone()),
+        (Accept | Decline | SetDisposition, None) if live.agent.is_empty() => {
+            Err(Status::failed_precondition("the conversation is still queued, so it has no agent"))
+        }
+        (Accept | Decline | SetDisposition, None) => Ok(live.agent.clone()),
+        (TakeOver, None) => {
+            Err(Status::invalid_argument("agent is missing; name the supervisor who takes over"))
+        }
+        (SetPriority, _) => Ok(String::new()),
+        _ if client.has(live) => Ok(live.agent.clone()),
+        _ => Ok(String::new()),
+    }
+}
+
+fn action(request: &ActOnConversationRequest, live: &LiveConversation) -> Result<Action, Status> {
+    let ActOnConversationRequest { agent, to_queue, to_agent, note, disposition, .. } = request;
+    if [agent, to_queue, to_agent, note, disposition].iter().any(|it| it.len() > FIELD_BYTES_MAX) {
+        let kib = FIELD_BYTES_MAX >> 10;
+        return Err(Status::invalid_argument(format!("a field is longer than {kib} KiB")));
+    }
+    let last_message = match request.last_message {
+        0 => live.last_message,
+        number => number,
+    };
+    Ok(match request.action() {
+        ConversationAction::Accept => Action::Accept(AcceptConversation {}),
+        ConversationAction::Decline => Action::Decline(DeclineConversation {}),
+        ConversationAction::Transfer if to_queue.is_empty() == to_agent.is_empty() => {
+            return Err(Status::invalid_argument("a transfer needs either to_queue or to_agent"));
+        }
+        ConversationAction::Transfer => Action::Transfer(TransferConversation {
+            queue: to_queue.clone(),
+            agent: to_agent.clone(),
+        }),
+        ConversationAction::Close => Action::Close(CloseConversation { last_message }),
+        ConversationAction::Wait => Action::WaitForCustomer(WaitForCustomer { last_message }),
+        ConversationAction::SetDisposition => Action::SetDisposition(SetConversationDisposition {
+            disposition: disposition.clone(),
+            note: note.clone(),
+        }),
+        ConversationAction::EndWrapUp => Action::EndWrapUp(EndConversationWrapUp {}),
+        ConversationAction::TakeOver => Action::TakeOver(TakeOverConversation {}),
+        ConversationAction::SetPriority => {
+            Action::ChangePriority(ChangeConversationPriority { priority: request.priority })
+        }
+        ConversationAction::Unspecified => {
+            return Err(Status::invalid_argument("action is missing"));
+        }
+    })
+}

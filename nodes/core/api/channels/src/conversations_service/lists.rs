@@ -1,0 +1,183 @@
+//! Lists the open conversations, searches the stored ones, and lists the saved replies.
+
+use api_types::{TenantName, sms::normalise_number, worker_tasks::conversations};
+use node_api::{access_control::TenantAccessLevel, page_tokens, read_audit::AuditedRead};
+use node_api_history::history_service::query_planning::check_texts;
+use node_tasks::conversation_hub::set_live_state;
+use proto::v1::{
+    ConversationSearch, CustomerAddresses, Document, ListOpenConversationsRequest,
+    ListOpenConversationsResponse, LiveConversationQuery, OpenConversation, SavedReplyInfo,
+    SearchConversationsRequest, SearchConversationsResponse, document::Kind,
+};
+use tonic::{Request, Status};
+
+use super::{Client, ConversationsService};
+
+/// The name by which page tokens identify a search.
+const SEARCH: &str = "conversations";
+const PAGE_SIZE_DEFAULT: u32 = 50;
+const PAGE_SIZE_MAX: u32 = 200;
+/// The shard skips no more open conversations than this. A search finds all of them.
+const OFFSET_MAX: u32 = 10_000;
+
+impl ConversationsService {
+    pub(super) async fn search(
+        &self,
+        client: &Client,
+        request: &Request<SearchConversationsRequest>,
+    ) -> Result<SearchConversationsResponse, Status> {
+        let search = self.plan_search(client, request.get_ref()).await?;
+        // The results show which conversations contain the words, so this counts as reading.
+        if !search.text.is_empty() {
+            let tenant = TenantName::new(&client.tenant.name).display_name();
+            let subject = format!("tenant {tenant}, conversations: search the messages");
+            let (method, object) = ("Conversations.SearchConversations", subject.clone());
+            let read = AuditedRead { method, subject, object, is_always_recorded: true };
+            self.reads.record(request, read).await?;
+        }
+        let visibility = self.visibility(client).await;
+        let (mut conversations, next) =
+            self.hubs.run_task(&client.tenant, visibility, conversations::Search(search)).await?;
+
+        if !conversations.is_empty() {
+            let ids = conversations.iter().map(|conversation| conversation.id).collect();
+            let query = LiveConversationQuery { ids, limit: PAGE_SIZE_MAX, ..Default::default() };
+            let open = self.query_shard(client, query).await?.conversations;
+            // After a transfer, the previous agent finds the conversation only when it is closed.
+            conversations.retain_mut(|conversation| {
+                let live = open.iter().find(|live| live.id == conversation.id);
+                set_live_state(conversation, live);
+                live.is_none_or(|live| client.controls(live))
+            });
+        }
+        let next_page_token = page_tokens::next(SEARCH, next);
+        Ok(SearchConversationsResponse { conversations, next_page_token })
+    }
+
+    async fn plan_search(
+        &self,
+        client: &Client,
+        filter: &SearchConversationsRequest,
+    ) -> Result<ConversationSearch, Status> {
+        let SearchConversationsRequest { text, customer, inbox, queue, agent, .. } = filter;
+        let texts: [(&str, &str); 5] = [
+            ("text", text),
+            ("customer", customer),
+            ("inbox", inbox),
+            ("queue", queue),
+            ("agent", agent),
+        ];
+        check_texts(&texts).map_err(Status::invalid_argument)?;
+        let planner = self.history.planner(client.scope(), TenantAccessLevel::All).await?;
+        let period = planner.period(&filter.from, &filter.until, &filter.date);
+        let (from_ms, until_ms) = period.map_err(Status::invalid_argument)?;
+        let after = page_tokens::decode(SEARCH, &filter.page_token);
+
+        // The digits in an e-mail address or an ID are no phone number.
+        let customer = customer.trim();
+        let is_number = !customer.contains(char::is_alphabetic);
+        let phone = is_number.then(|| normalise_number(customer, planner.country.as_ref()));
+        let addresses = (!customer.is_empty()).then(|| CustomerAddresses {
+            emails: vec![customer.to_owned()],
+            phones: phone.into_iter().filter(|phone| !phone.is_empty()).collect(),
+            external_ids: vec![customer.to_owned()],
+        });
+        Ok(ConversationSearch {
+            text: text.clone(),
+            customer: addresses,
+            inbox: inbox.clone(),
+            channel: filter.channel,
+            queue: queue.clone(),
+            agent: agent.clone(),
+            state: filter.state,
+            from_ms,
+            until_ms,
+            page_size: page_size(filter.page_size),
+            after: after.map_err(Status::invalid_argument)?,
+            ..ConversationSearch::default()
+        })
+    }
+
+    pub(super) async fn list_open(
+        &self,
+        client: &Client,
+        request: ListOpenConversationsRequest,
+    ) -> Result<ListOpenConversationsResponse, Status> {
+        let query = open_query(client, request)?;
+        let end = query.offset + query.limit;
+        let list = self.query_shard(client, query).await?;
+        let has_more = end < list.total && end <= OFFSET_MAX;
+
+        let ids: Vec<u64> = list.conversations.iter().map(|live| live.id).collect();
+        let stored = self.headers_if_available(client, &ids).await;
+        let rows = list.conversations.into_iter().map(|live| {
+            let stored = stored.iter().find(|stored| stored.id == live.id);
+            OpenConversation {
+                customer: stored.and_then(|stored| stored.customer.clone()),
+                subject: stored.map(|stored| stored.subject.clone()).unwrap_or_default(),
+                live: Some(live),
+            }
+        });
+        Ok(ListOpenConversationsResponse {
+            conversations: rows.collect(),
+            next_page_token: if has_more { end.to_string() } else { String::new() },
+            total: list.total,
+        })
+    }
+}
+
+/// Selects the open conversations that match a request and that the client may see.
+fn open_query(
+    client: &Client,
+    request: ListOpenConversationsRequest,
+) -> Result<LiveConversationQuery, Status> {
+    let ListOpenConversationsRequest { queues, agent, states, page_size: size, page_token } =
+        request;
+    let offset = if page_token.is_empty() { Some(0) } else { page_token.parse::<u32>().ok() };
+    let offset = offset.filter(|offset| *offset <= OFFSET_MAX).ok_or_else(|| {
+        Status::invalid_argument(
+            "page_token: pass the next_page_token of the previous page unchanged",
+        )
+    })?;
+    let limit = page_size(size);
+    let mut query = LiveConversationQuery { queues, states, offset, limit, ..Default::default() };
+
+    match &client.access {
+        _ if !agent.is_empty() => {
+            client.access.require_agent(&agent)?;
+            query.agents.push(agent);
+        }
+        TenantAccessLevel::All => {}
+        TenantAccessLevel::Own(user) => query.agents.push(user.name.clone()),
+        TenantAccessLevel::Teams(user) => {
+            let agents = user.supervised_agents().chain([user.name.as_str()]);
+            let queues = user.queues().iter().filter(|queue| client.access.controls_queue(queue));
+            query.agents = agents.map(str::to_owned).collect();
+            query.only_queues = std::mem::replace(&mut query.queues, queues.cloned().collect());
+            query.agents_or_queued = true;
+        }
+    }
+    Ok(query)
+}
+
+/// Returns the saved replies. A transfer can bring an agent a conversation of any queue, so the list
+/// is the same for everybody.
+pub(super) fn saved_replies(client: &Client) -> Vec<SavedReplyInfo> {
+    let info = |document: &Document| match &document.kind {
+        Some(Kind::SavedReply(reply)) if document.tenant == client.tenant.name => {
+            Some(SavedReplyInfo {
+                name: reply.name.clone(),
+                title: document.title.clone(),
+                text: reply.text.clone(),
+                queues: reply.queues.clone(),
+                shortcut: reply.shortcut.clone(),
+            })
+        }
+        _ => None,
+    };
+    client.tenant.documents.of_kind_named("SavedReply").filter_map(|it| info(it)).collect()
+}
+
+fn page_size(requested: u32) -> u32 {
+    if requested == 0 { PAGE_SIZE_DEFAULT } else { requested.min(PAGE_SIZE_MAX) }
+}

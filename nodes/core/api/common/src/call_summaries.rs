@@ -1,0 +1,56 @@
+//! Derives a call's disposition, script answers and customer from its records and its state.
+
+use std::collections::{BTreeMap, HashMap};
+
+use proto::v1::{CallInfo, Record, ScriptAnswer, record::Kind};
+
+/// Returns the disposition and the note that result from a call's records. With an `author`, only
+/// that agent's records count.
+pub fn latest_disposition(records: &[Record], author: Option<&str>) -> (String, String) {
+    let (mut disposition, mut note) = ("", "");
+    for record in records {
+        if let Some(Kind::Result(set)) = &record.kind
+            && !set.answers_only
+            && author.is_none_or(|author| author == set.agent)
+        {
+            // A record with only a note keeps the disposition. One with neither clears both.
+            if !set.result.is_empty() || set.note.is_empty() {
+                disposition = &set.result;
+            }
+            note = &set.note;
+        }
+    }
+    (disposition.to_owned(), note.to_owned())
+}
+
+/// Returns the latest answer to each field, including the removed ones, in order of field name.
+pub fn latest_answers(records: &[Record]) -> Vec<ScriptAnswer> {
+    let mut latest: BTreeMap<&str, &ScriptAnswer> = BTreeMap::new();
+    for record in records {
+        let Some(Kind::Result(set)) = &record.kind else { continue };
+        for answer in &set.answers {
+            let known = latest.entry(&answer.field).or_insert(answer);
+            if answer.set_at_ms >= known.set_at_ms {
+                *known = answer;
+            }
+        }
+    }
+    latest.into_values().cloned().collect()
+}
+
+/// Returns the answers that have not been removed, by field name.
+pub fn values_of(answers: &[ScriptAnswer]) -> HashMap<String, String> {
+    let given = answers.iter().filter(|answer| !answer.value.is_empty());
+    given.map(|answer| (answer.field.clone(), answer.value.clone())).collect()
+}
+
+/// Returns the phone number of a call's customer. An internal or anonymous call has none.
+pub fn customer_number(call: &CallInfo) -> Option<&str> {
+    let number = match call.direction.as_str() {
+        "internal" => return None,
+        "outbound" => &call.number,
+        _ if call.caller_normal.is_empty() => &call.caller,
+        _ => &call.caller_normal,
+    };
+    number.bytes().any(|byte| byte.is_ascii_digit()).then_some(number)
+}

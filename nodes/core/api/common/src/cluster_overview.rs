@@ -1,0 +1,176 @@
+//! Collects an overview of the cluster: each node's own status, and then each tenant's totals from
+//! its leader.
+
+use std::collections::BTreeMap;
+
+use node::{cluster_members::node_id, monotonic_clock::now_us};
+use proto::v1::{
+    GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, QuarantinedTenant, ShardInfo,
+    Status as Overview, TenantRow, Totals, TotalsRequest, peer_query_reply::PeerQueryResult,
+    peer_query_request::PeerQuery,
+};
+use tonic::Status;
+
+use crate::{
+    cluster_querier::{ClusterQuerier, merge_shard_info},
+    tenant_scope::TenantScope,
+};
+
+/// The status of the cluster's nodes, shards, gateways and tenants at one moment.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterOverview {
+    /// The cluster-wide summary. If a shard has no leader, it has only node and shard counts and no
+    /// call or agent totals.
+    pub status: Overview,
+    /// Every node, including those that are down.
+    pub nodes: Vec<NodeInfo>,
+    /// Every shard, as the nodes report it.
+    pub shards: Vec<ShardInfo>,
+    /// The cluster's gateways. This list and `tenants` are empty until `add_tenant_overview` has
+    /// queried the shard leaders.
+    pub gateways: Vec<GatewayInfo>,
+    /// Each tenant in scope, with its totals of calls and agents.
+    pub tenants: Vec<(TenantRow, Totals)>,
+    /// The quarantined tenants by number. `add_tenant_overview` names those that are in scope, and
+    /// moves them to `status`.
+    quarantined: BTreeMap<u32, QuarantinedTenant>,
+}
+
+impl ClusterOverview {
+    /// Returns whether every shard has a leader.
+    pub const fn all_shards_have_leaders(&self) -> bool {
+        self.status.shards_total > 0 && self.status.shards_led == self.status.shards_total
+    }
+}
+
+impl ClusterQuerier {
+    /// Returns the status of nodes and shards, as reported by the nodes that are up.
+    pub async fn node_overview(&self) -> ClusterOverview {
+        let described = self.describe_all().await;
+        let nodes = described.iter().map(|(number, description)| {
+            description.as_ref().and_then(|description| description.info.clone()).unwrap_or_else(
+                || NodeInfo {
+                    id: node_id(*number),
+                    grpc: self
+                        .shards
+                        .members()
+                        .get(*number)
+                        .map(|member| member.endpoint)
+                        .unwrap_or_default(),
+                    ..NodeInfo::default()
+                },
+            )
+        });
+        let nodes: Vec<NodeInfo> = nodes.collect();
+        let history = export_status(&described);
+        let quarantined = quarantined_tenants(&described);
+        let shards =
+            merge_shard_info(described.into_iter().filter_map(|(_, description)| description));
+        let status = Overview {
+            nodes_up: count(nodes.iter().filter(|node| node.up).count()),
+            nodes_total: count(nodes.len()),
+            shards_led: count(shards.iter().filter(|shard| !shard.leader.is_empty()).count()),
+            shards_total: count(shards.len()),
+            at_ms: now_us() / 1_000,
+            answered_by: self.shards.queries().own_id(),
+            history,
+            ..Overview::default()
+        };
+        ClusterOverview { status, nodes, shards, quarantined, ..ClusterOverview::default() }
+    }
+
+    /// Adds the gateways and the call and agent totals of the tenants in `scope`. Only the tenants'
+    /// shard leaders have this information.
+    pub async fn add_tenant_overview(
+        &self,
+        scope: &TenantScope,
+        overview: &mut ClusterOverview,
+    ) -> Result<(), Status> {
+        let mut directory = self.directory_rows().await?;
+        directory.tenants = scope.filter(directory.tenants)?;
+        let totals = self
+            .query_each(&directory.tenants, PeerQuery::Totals(TotalsRequest::default()))
+            .await?;
+        let gateways = self.gateways_of(&directory.tenants).await?;
+        let status = &mut overview.status;
+        if let Some(history) = &mut status.history {
+            self.add_rewinds(history, &directory.tenants).await;
+            // In a tenant's view, an empty name would read as `main`.
+            if let Some(name) = scope.tenant().map(|name| name.display_name()) {
+                history.rewinds.iter_mut().for_each(|rewind| name.clone_into(&mut rewind.tenant));
+            }
+        }
+        (status.cluster, status.config_version) = (directory.cluster, directory.version);
+        status.gateways_up = count(gateways.iter().filter(|gateway| gateway.up).count());
+        status.gateways_total = count(gateways.len());
+        for (row, totals) in directory.tenants.into_iter().zip(totals) {
+            if let Some(quarantined) = overview.quarantined.remove(&row.number) {
+                let tenant = row.name.clone();
+                status.quarantined_tenants.push(QuarantinedTenant { tenant, ..quarantined });
+            }
+            let PeerQueryResult::Totals(totals) = totals else { continue };
+            status.calls_waiting += totals.calls_waiting;
+            status.calls_talking += totals.calls_talking;
+            status.agents_ready += totals.agents_ready;
+            status.agents_total += totals.agents_total;
+            overview.tenants.push((row, totals));
+        }
+        overview.gateways = gateways;
+        Ok(())
+    }
+
+    /// Adds the rewinds and the suspensions that concern these tenants.
+    async fn add_rewinds(&self, history: &mut HistoryExportStatus, tenants: &[TenantRow]) {
+        let journal = self.shards.queries().read_local_directory(|it| it.journal().clone()).await;
+        let journal = journal.unwrap_or_default();
+        let is_visible = |name: &str| name.is_empty() || tenants.iter().any(|row| row.name == name);
+        history.rewinds = journal
+            .rewinds(now_us() / 1_000)
+            .filter(|it| is_visible(&it.tenant))
+            .cloned()
+            .collect();
+        history.suspensions =
+            journal.suspensions().filter(|it| is_visible(&it.tenant)).cloned().collect();
+    }
+}
+
+/// Returns the worst state of the nodes' exports, or `None` if no node knows a history database.
+fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExportStatus> {
+    let up = || nodes.iter().filter_map(|(number, node)| Some((*number, &node.as_ref()?.history)));
+    let mut status =
+        up().filter_map(|(_, status)| status.clone()).reduce(|one, other| HistoryExportStatus {
+            error: if one.error.is_empty() { other.error } else { one.error },
+            lag_ms: one.lag_ms.max(other.lag_ms),
+            buffer_percent: one.buffer_percent.max(other.buffer_percent),
+            refused_workers: one.refused_workers.max(other.refused_workers),
+            ..HistoryExportStatus::default()
+        })?;
+    if status.error.is_empty()
+        && let Some((number, _)) = up().find(|(_, status)| status.is_none())
+    {
+        status.error = format!("{} does not use the history database yet", node_id(number));
+    }
+    Some(status)
+}
+
+/// Merges the nodes' quarantines into one row per tenant.
+fn quarantined_tenants(
+    nodes: &[(u64, Option<NodeDescription>)],
+) -> BTreeMap<u32, QuarantinedTenant> {
+    let mut tenants: BTreeMap<u32, QuarantinedTenant> = BTreeMap::new();
+    for (number, node) in nodes {
+        for replica in node.iter().flat_map(|node| &node.quarantines) {
+            let row = tenants.entry(replica.tenant).or_default();
+            row.nodes.push(node_id(*number));
+            if let Some(quarantine) = replica.quarantine.as_ref().filter(|_| row.command.is_empty())
+            {
+                row.command.clone_from(&quarantine.command);
+            }
+        }
+    }
+    tenants
+}
+
+fn count(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}

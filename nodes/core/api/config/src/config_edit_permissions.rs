@@ -1,0 +1,480 @@
+//! Authorizes configuration changes. A logged-in user may change only their own tenant and the
+//! tenants that the change creates. An operator may not grant more than an operator's permissions.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use api_types::TenantName;
+use auth::AuthenticatedUser;
+use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore, retention_settings};
+use mtls::{AccessRole, GrpcCaller};
+use node::{directory, grpc_metadata::ROLE_HEADER, rbac};
+use proto::v1::{
+    Agent, Document, DocumentError, Provider, ScimAccess, TranscriptionPolicy, UserRole, document,
+};
+use tonic::{Request, metadata::MetadataValue};
+
+/// The permissions of a user who changes the configuration. The default value may change every
+/// configuration document.
+#[derive(Debug, Clone, Default)]
+pub struct ConfigEditPermissions {
+    pub(crate) author: ConfigSubmitter,
+    is_operator: bool,
+    /// The scopes of the API token, which `config_scopes` checks.
+    pub(crate) token_scopes: Vec<String>,
+}
+
+impl ConfigEditPermissions {
+    /// Returns the requesting client's permissions to edit the configuration.
+    ///
+    /// For a client with the operator role, it also adds that role to the request's metadata. If
+    /// the request is forwarded, the leader cannot see the client's certificate and relies on this
+    /// metadata.
+    pub fn of<T>(request: &mut Request<T>) -> Self {
+        let author = submitter_of(request);
+        let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
+        let is_operator = match caller.map(GrpcCaller::role) {
+            Some(AccessRole::Node) => request
+                .metadata()
+                .get(ROLE_HEADER)
+                .is_some_and(|role| role == AccessRole::Operator.as_str()),
+            role => role == Some(AccessRole::Operator),
+        };
+        if is_operator {
+            request
+                .metadata_mut()
+                .insert(ROLE_HEADER, MetadataValue::from_static(AccessRole::Operator.as_str()));
+        }
+        Self { author, is_operator, token_scopes: rbac::scopes_of(request).to_vec() }
+    }
+
+    /// Returns the permissions of a tenant's SCIM client. The `scim` crate limits what it changes.
+    pub fn of_identity_provider(tenant: &str) -> Self {
+        Self { author: ConfigSubmitter::Tenant(tenant.to_owned()), ..Self::default() }
+    }
+
+    /// Checks a planned configuration change against the user's permissions. Returns the plan, or
+    /// an error for each document that the user may not change.
+    pub(crate) fn authorize(
+        &self,
+        current: &DocumentStore,
+        plan: ConfigChangePlan,
+    ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
+        let new_tenants = self.author.new_tenants(current, plan.upserts.iter());
+        let upserts = plan
+            .upserts
+            .iter()
+            .filter_map(|document| Some((config::key(document)?, Some(document))));
+        let removals = plan.removals.iter().map(|key| (key.clone(), None));
+        // Check only the configuration documents that users write. Generated ones, such as time
+        // zone rules, are derived from those.
+        let all = upserts.chain(removals).filter(|(key, _)| key.kind.is_user_kind());
+        let violations = all.filter_map(|(key, after)| {
+            let before = current.get(&key).map(|document| &**document);
+            self.violation(&new_tenants, before, after).map(|(field, message, allowed)| {
+                DocumentError {
+                    document: format!("{} {}", key.kind.name, key.name),
+                    field: field.to_owned(),
+                    message,
+                    allowed,
+                    ..DocumentError::default()
+                }
+            })
+        });
+        let violations: Vec<DocumentError> = violations.collect();
+        if violations.is_empty() { Ok(plan) } else { Err(violations) }
+    }
+
+    fn violation(
+        &self,
+        new_tenants: &BTreeSet<String>,
+        before: Option<&Document>,
+        after: Option<&Document>,
+    ) -> Option<(&'static str, String, String)> {
+        let is_foreign = |document: &Document| {
+            !self.author.may_access(&document.tenant) && !new_tenants.contains(&document.tenant)
+        };
+        if let ConfigSubmitter::Tenant(own) = &self.author
+            && before.into_iter().chain(after).any(is_foreign)
+        {
+            let message = "you cannot change the documents of another tenant".to_owned();
+            return Some(("tenant", message, TenantName::new(own).display_name().to_owned()));
+        }
+        // Users with the operator role may not change the SSO provider, because that would let them
+        // log in as any user.
+        if self.is_operator && before.and_then(sso_provider) != after.and_then(sso_provider) {
+            let message =
+                "only an admin may change SSO settings, because they control who can log in"
+                    .to_owned();
+            return Some(("sso", message, "a change made by an admin".to_owned()));
+        }
+        if let Some(field) = changed_scim_setting(before, after).filter(|_| self.is_operator) {
+            let message = "only an admin may change what an identity provider controls, because its \
+                           groups grant roles";
+            return Some((field, message.to_owned(), "a change made by an admin".to_owned()));
+        }
+        if self.is_operator && public_url(before) != public_url(after) {
+            let message =
+                "only an admin may change the public URL, because password reset links lead to it";
+            return Some((
+                "public_url",
+                message.to_owned(),
+                "a change made by an admin".to_owned(),
+            ));
+        }
+        if self.is_operator && embed_origins(before) != embed_origins(after) {
+            let message = "only an admin may change which origins embed the phone, because they \
+                           can act as agents";
+            let allowed = "a change made by an admin".to_owned();
+            return Some(("embed_origins", message.to_owned(), allowed));
+        }
+        let mut settings = retention_settings(before).into_iter().zip(retention_settings(after));
+        if self.is_operator
+            && let Some(((field, _), _)) = settings.rfind(|(old, new)| old != new)
+        {
+            let deleted = if field == "history_retention_days" { "history" } else { "recordings" };
+            let message = format!(
+                "only an admin may change the retention period, because it deletes {deleted}"
+            );
+            return Some((field, message, "a change made by an admin".to_owned()));
+        }
+        if self.is_operator && transcription(before) != transcription(after) {
+            let message = "only an admin may change which audio is transcribed, because the \
+                           speech-to-text engine receives it";
+            let allowed = "a change made by an admin".to_owned();
+            return Some(("transcription", message.to_owned(), allowed));
+        }
+        let mut kept = kept_numbers(before).into_iter().zip(kept_numbers(after));
+        if let Some(((field, _), _)) = kept.find(|(old, new)| self.is_operator && old != new) {
+            let message = "only an admin may change which numbers stay in transcripts";
+            return Some((field, message.to_owned(), "a change made by an admin".to_owned()));
+        }
+        let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
+        let is_privileged = |access: &Option<UserAccessFields<'_>>| {
+            access.as_ref().is_some_and(|access| directory::is_privileged(access.0))
+        };
+        let escalates = self.is_operator
+            && before != after
+            && (is_privileged(&before) || is_privileged(&after));
+        escalates.then(|| {
+            let (field, what) = match before.zip(after) {
+                Some((old, new)) if old.6 != new.6 => ("deactivated", "deactivate or reactivate"),
+                Some((old, new)) if old.0 == new.0 && old.5 != new.5 => {
+                    ("email", "change the e-mail address of")
+                }
+                Some((old, new)) if old.0 == new.0 && old.7 != new.7 => {
+                    ("login_name", "change the login name of")
+                }
+                _ => ("role", "change the role or password of"),
+            };
+            let message = format!("only an admin may {what} a supervisor, auditor or admin");
+            (field, message, "a change made by an admin".to_owned())
+        })
+    }
+}
+
+/// Returns whether a request comes from a user of one tenant or from a client with a certificate.
+pub fn submitter_of<T>(request: &Request<T>) -> ConfigSubmitter {
+    let user = request.extensions().get::<Arc<AuthenticatedUser>>();
+    user.map_or(ConfigSubmitter::Cluster, |user| {
+        ConfigSubmitter::Tenant(user.tenant.wire_name().to_owned())
+    })
+}
+
+/// The fields that grant a user access: role, supervised teams, password digests, SSO name, the e-mail
+/// address for password resets, whether the user is deactivated, and the login name.
+type UserAccessFields<'a> =
+    (UserRole, &'a [String], &'a [u8], &'a [u8], &'a str, &'a str, bool, &'a str);
+
+fn access_fields(document: &Document) -> Option<UserAccessFields<'_>> {
+    let Some(document::Kind::Agent(agent)) = &document.kind else { return None };
+    let Agent { leads, ha1_md5, ha1_sha256, sso_name, email, deactivated, login_name, .. } = agent;
+    Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name, email, *deactivated, login_name))
+}
+
+/// Returns the field that a change touches, if it decides what an identity provider controls.
+fn changed_scim_setting(
+    before: Option<&Document>,
+    after: Option<&Document>,
+) -> Option<&'static str> {
+    let setting = |document: Option<&Document>| match document?.kind.as_ref()? {
+        document::Kind::Agent(agent) if agent.ignore_groups => Some(("ignore_groups", 1)),
+        document::Kind::Centre(centre) if centre.scim_access() > ScimAccess::ExceptAdmins => {
+            Some(("scim_access", centre.scim_access))
+        }
+        _ => None,
+    };
+    if matches!(before.or(after)?.kind, Some(document::Kind::Group(_))) {
+        return Some("kind");
+    }
+    let (old, new) = (setting(before), setting(after));
+    old.or(new).filter(|_| old != new).map(|(field, _)| field)
+}
+
+fn public_url(document: Option<&Document>) -> &str {
+    match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => &centre.public_url,
+        _ => "",
+    }
+}
+
+fn embed_origins(document: Option<&Document>) -> &[String] {
+    match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => &centre.embed_origins,
+        _ => &[],
+    }
+}
+
+fn sso_provider(document: &Document) -> Option<&Provider> {
+    if let Some(document::Kind::Centre(centre)) = &document.kind {
+        centre.log_in.as_ref()
+    } else {
+        None
+    }
+}
+
+/// Returns the names and values of the settings that keep numbers in transcripts.
+fn kept_numbers(document: Option<&Document>) -> [(&'static str, bool); 2] {
+    let (phone, order) = match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => {
+            (centre.transcripts_keep_phone_numbers, centre.transcripts_keep_order_numbers)
+        }
+        _ => (false, false),
+    };
+    [("transcripts_keep_phone_numbers", phone), ("transcripts_keep_order_numbers", order)]
+}
+
+/// Returns the transcription policy that applies with this document, or without it.
+fn transcription(document: Option<&Document>) -> TranscriptionPolicy {
+    let policy = match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => centre.transcription(),
+        _ => TranscriptionPolicy::Unspecified,
+    };
+    if policy == TranscriptionPolicy::Unspecified { TranscriptionPolicy::All } else { policy }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::{Centre, Queue, Tenant};
+
+    use super::*;
+
+    fn agent(name: &str, role: UserRole, password: u8, tenant: &str) -> Document {
+        let agent = Agent {
+            name: name.into(),
+            role: role.into(),
+            ha1_md5: vec![password; 16],
+            ..Agent::default()
+        };
+        Document {
+            kind: Some(document::Kind::Agent(agent)),
+            tenant: tenant.into(),
+            ..Document::default()
+        }
+    }
+
+    fn denied_fields(
+        editor: &ConfigEditPermissions,
+        current: &[Document],
+        upserts: Vec<Document>,
+    ) -> Vec<String> {
+        let documents: DocumentStore = current.iter().cloned().collect();
+        let planned = editor
+            .authorize(&documents, ConfigChangePlan { upserts, ..ConfigChangePlan::default() });
+        planned
+            .err()
+            .into_iter()
+            .flatten()
+            .map(|error| format!("{}: {}", error.document, error.field))
+            .collect()
+    }
+
+    #[test]
+    fn operator_cannot_grant_or_take_over_privileged_roles() {
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        let boss = agent("boss", UserRole::Admin, 1, "");
+        let current = [boss.clone(), agent("anna", UserRole::Unspecified, 1, "")];
+        let upserts = vec![
+            agent("boss", UserRole::Admin, 2, ""),
+            agent("anna", UserRole::Supervisor, 1, ""),
+            agent("new", UserRole::Auditor, 1, ""),
+            agent("ben", UserRole::Operator, 1, ""),
+        ];
+        assert_eq!(
+            denied_fields(&operator, &current, upserts.clone()),
+            ["Agent boss: role", "Agent anna: role", "Agent new: role"]
+        );
+        assert!(denied_fields(&ConfigEditPermissions::default(), &current, upserts).is_empty());
+        let mut titled = boss;
+        titled.title = "The boss".into();
+        assert!(
+            denied_fields(&operator, &current, vec![titled, agent("anna", UserRole::Agent, 9, "")])
+                .is_empty()
+        );
+    }
+
+    #[test]
+    fn operator_cannot_change_sso_settings() {
+        let centre = |issuer: &str, zone: &str| {
+            let log_in = Some(Provider { issuer: issuer.into(), ..Provider::default() })
+                .filter(|_| !issuer.is_empty());
+            let centre =
+                Centre { name: "main".into(), zone: zone.into(), log_in, ..Centre::default() };
+            Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }
+        };
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        let current = [centre("https://login.example", "")];
+        for foreign in [centre("https://evil.example", ""), centre("", "")] {
+            assert_eq!(
+                denied_fields(&operator, &current, vec![foreign.clone()]),
+                ["Centre main: sso"]
+            );
+            assert!(
+                denied_fields(&ConfigEditPermissions::default(), &current, vec![foreign])
+                    .is_empty()
+            );
+        }
+        assert!(
+            denied_fields(&operator, &current, vec![centre("https://login.example", "UTC")])
+                .is_empty()
+        );
+    }
+
+    #[test]
+    fn operator_cannot_change_what_an_identity_provider_controls() {
+        let changes = "{kind: Group, name: admins, role: admin}\n---\n\
+                       {kind: Centre, name: main, scim_access: all-users}\n---\n\
+                       {kind: Agent, name: anna, ignore_groups: true}";
+        let files = [proto::v1::SourceFile { name: "scim.yaml".into(), text: changes.into() }];
+        let plan =
+            config::check(&DocumentStore::default(), cluster_version::LATEST_VERSION, &files);
+        let upserts = plan.expect("the documents are valid").upserts;
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[], upserts.clone()),
+            ["Group admins: kind", "Centre main: scim_access", "Agent anna: ignore_groups"]
+        );
+        assert!(denied_fields(&ConfigEditPermissions::default(), &[], upserts).is_empty());
+    }
+
+    #[test]
+    fn operator_cannot_keep_numbers_in_transcripts() {
+        let centre = |centre: Centre| {
+            let centre = Centre { name: "main".into(), ..centre };
+            Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }
+        };
+        let keeping = centre(Centre { transcripts_keep_order_numbers: true, ..Centre::default() });
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[centre(Centre::default())], vec![keeping]),
+            ["Centre main: transcripts_keep_order_numbers"]
+        );
+    }
+
+    #[test]
+    fn operator_cannot_change_the_transcription_policy() {
+        use TranscriptionPolicy::{All, Never, Unspecified};
+        let centre = |policy: TranscriptionPolicy| {
+            let transcription = policy.into();
+            let centre = Centre { name: "main".into(), transcription, ..Centre::default() };
+            Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }
+        };
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[centre(Never)], vec![centre(Unspecified)]),
+            ["Centre main: transcription"]
+        );
+        assert!(denied_fields(&operator, &[centre(Unspecified)], vec![centre(All)]).is_empty());
+        let admin = ConfigEditPermissions::default();
+        assert!(denied_fields(&admin, &[centre(Never)], vec![centre(All)]).is_empty());
+    }
+
+    #[test]
+    fn operator_cannot_change_a_retention_period() {
+        let centre = |history_retention_days| {
+            let centre =
+                Centre { name: "main".into(), history_retention_days, ..Centre::default() };
+            Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }
+        };
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[centre(400)], vec![centre(1)]),
+            ["Centre main: history_retention_days"]
+        );
+        let admin = ConfigEditPermissions::default();
+        assert!(denied_fields(&admin, &[centre(400)], vec![centre(1)]).is_empty());
+
+        let queue = |recording_retention_days| {
+            let queue =
+                Queue { name: "sales".into(), recording_retention_days, ..Queue::default() };
+            Document { kind: Some(document::Kind::Queue(queue.into())), ..Document::default() }
+        };
+        assert_eq!(
+            denied_fields(&operator, &[queue(400)], vec![queue(0)]),
+            ["Queue sales: recording_retention_days"]
+        );
+
+        let minimum = Centre {
+            name: "main".into(),
+            recording_minimum_retention_days: 9,
+            ..Centre::default()
+        };
+        let grace =
+            Centre { name: "main".into(), recording_retention_grace_days: 1, ..Centre::default() };
+        for changed in [minimum, grace] {
+            let kind = Some(document::Kind::Centre(changed.into()));
+            let changed = Document { kind, ..Document::default() };
+            assert_eq!(denied_fields(&operator, &[centre(0)], vec![changed]).len(), 1);
+        }
+    }
+
+    #[test]
+    fn only_an_admin_of_main_gives_a_new_tenant_its_first_admin() {
+        let editor = |tenant: &str, is_operator| ConfigEditPermissions {
+            author: ConfigSubmitter::Tenant(tenant.into()),
+            is_operator,
+            token_scopes: Vec::new(),
+        };
+        let tenant = Tenant { name: "acme".into(), ..Tenant::default() };
+        let tenant =
+            Document { kind: Some(document::Kind::TenantItself(tenant)), ..Document::default() };
+        let change = vec![tenant, agent("boss", UserRole::Admin, 1, "acme")];
+
+        assert!(denied_fields(&editor("", false), &[], change.clone()).is_empty());
+        assert_eq!(denied_fields(&editor("", true), &[], change.clone()), ["Agent boss: role"]);
+        assert_eq!(
+            denied_fields(&editor("", false), &change[..1], change.clone()),
+            ["Agent boss: tenant"]
+        );
+        assert_eq!(
+            denied_fields(&editor("other", false), &[], change),
+            ["Tenant acme: tenant", "Agent boss: tenant"]
+        );
+    }
+
+    #[test]
+    fn logged_in_user_changes_only_their_own_tenant() {
+        let of = |tenant: &str| ConfigEditPermissions {
+            author: ConfigSubmitter::Tenant(tenant.into()),
+            is_operator: false,
+            token_scopes: Vec::new(),
+        };
+        let foreign = agent("anna", UserRole::Unspecified, 1, "acme");
+        let own_agent = agent("ben", UserRole::Unspecified, 1, "");
+        let trunk =
+            Document { kind: Some(document::Kind::Trunk(Box::default())), ..Document::default() };
+        let all = vec![foreign, own_agent.clone(), trunk];
+        assert_eq!(
+            denied_fields(&of("acme"), &[], all.clone()),
+            ["Agent ben: tenant", "Trunk : tenant"]
+        );
+        assert_eq!(denied_fields(&of(""), &[], all), ["Agent anna: tenant"]);
+        let taken = agent("ben", UserRole::Unspecified, 1, "acme");
+        assert_eq!(denied_fields(&of("acme"), &[own_agent], vec![taken]), ["Agent ben: tenant"]);
+    }
+}

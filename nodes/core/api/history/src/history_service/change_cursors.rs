@@ -1,0 +1,59 @@
+//! Validates the requests for the change feed, and converts its cursors to and from text.
+
+use api_types::{GONE_METADATA, worker_tasks::history};
+use node_api::page_tokens;
+use proto::v1::{HistoryPagePosition, ListContactChangesRequest};
+use tonic::{Status, metadata::MetadataValue};
+
+use super::query_planning::{Plan, QueryPlanner, list_page_size};
+
+/// How far before a lost change a client should start again. It allows for workers' clocks that differ.
+const RESTART_MARGIN_MS: u64 = 15 * 60_000;
+
+impl QueryPlanner {
+    pub(super) fn changes(&self, request: &ListContactChangesRequest) -> Plan<history::Changes> {
+        let period = self.period(&request.from, "", "")?;
+        let cursor = self.decode_cursor(request)?;
+        let query = history::Changes(ListContactChangesRequest::default());
+        self.channel_task(
+            request.channel(),
+            query,
+            period,
+            list_page_size(request.page_size),
+            cursor,
+        )
+    }
+
+    pub(super) fn encode_cursor(&self, cursor: &HistoryPagePosition) -> String {
+        page_tokens::encode(&self.feed_name(), cursor)
+    }
+
+    /// Returns the error for a cursor whose change the database does not have.
+    pub(super) fn lost_cursor_status(&self, request: &ListContactChangesRequest) -> Status {
+        let changed_ms = self.decode_cursor(request).ok().flatten().map_or(0, |it| it.started_ms);
+        let restart_ms = changed_ms.saturating_sub(RESTART_MARGIN_MS).cast_signed();
+        let restart = jiff::Timestamp::from_millisecond(restart_ms).unwrap_or_default();
+        let mut status = Status::out_of_range(format!(
+            "cursor: the history database has gone back in time, or the cursor is older than the \
+             retention period; start again without a cursor and with from={restart:.0}, and match \
+             contacts by call_id and started_at, because contact IDs can be issued again"
+        ));
+        status.metadata_mut().insert(GONE_METADATA, MetadataValue::from_static("true"));
+        status
+    }
+
+    fn decode_cursor(
+        &self,
+        request: &ListContactChangesRequest,
+    ) -> Result<Option<HistoryPagePosition>, String> {
+        page_tokens::decode(&self.feed_name(), &request.cursor).map_err(|_| {
+            "cursor: the cursor is invalid or belongs to another tenant; pass the next_cursor of \
+             the previous response unchanged, or omit it to start at the beginning"
+                .to_owned()
+        })
+    }
+
+    fn feed_name(&self) -> String {
+        format!("changes of {}", self.tenant)
+    }
+}

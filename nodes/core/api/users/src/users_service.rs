@@ -1,0 +1,222 @@
+//! The `Users` gRPC service, which invites, deactivates and reactivates users, and resets forgotten
+//! passwords.
+
+mod invitations;
+mod link_tokens;
+mod password_resets;
+
+use std::sync::Arc;
+
+use auth::{AuthenticatedUser, Authenticator};
+use cluster_version::Feature;
+use config::{ConfigKey, DocumentKind, DocumentStore};
+use node::{
+    rbac::requester_name,
+    shard_router::{ELECTION_WAIT, ShardRouter},
+};
+use node_api::{
+    feature_gates::{VersionedFeature, require_cluster_feature},
+    grpc_errors::not_found_status,
+    tenant_scope::TenantScope,
+};
+use node_api_config::{
+    config_change::{ConfigChangeOptions, CurrentConfig},
+    config_edit_permissions::ConfigEditPermissions,
+    config_manager::ConfigManager,
+};
+use proto::v1::{
+    ApplyReply, Document, DocumentError, GetPasswordLinkRequest, Invitation, InviteUserRequest,
+    PasswordLinkUser, PasswordResetReply, PasswordResetRequest, ScimAccess, UsePasswordLinkRequest,
+    UserStatusRequest, document::Kind, users_client::UsersClient, users_server,
+};
+use tokio::sync::Semaphore;
+use tonic::{Request, Response, Status, transport::Channel};
+
+use crate::desk_service::DeskService;
+
+const STATUS_FEATURE: VersionedFeature =
+    VersionedFeature("deactivating a user", Feature::UserAccounts);
+/// Maximum number of password reset requests that a node works on at once.
+const CONCURRENT_RESETS_MAX: usize = 32;
+
+/// The implementation of the `Users` gRPC service.
+#[derive(Clone)]
+pub(crate) struct UsersService {
+    config: ConfigManager,
+    desk: DeskService,
+    authenticator: Authenticator,
+    resets: Arc<Semaphore>,
+}
+
+#[async_macros::grpc_service]
+impl users_server::Users for UsersService {
+    async fn invite_user(
+        &self,
+        request: Request<InviteUserRequest>,
+    ) -> Result<Response<Invitation>, Status> {
+        Box::pin(self.invite(request)).await.map(Response::new)
+    }
+
+    async fn deactivate_user(
+        &self,
+        request: Request<UserStatusRequest>,
+    ) -> Result<Response<ApplyReply>, Status> {
+        let user = request.extensions().get::<Arc<AuthenticatedUser>>();
+        if user.is_some_and(|user| user.name == request.get_ref().name) {
+            return Err(Status::failed_precondition(
+                "you cannot deactivate your own account; ask another admin",
+            ));
+        }
+        Box::pin(self.set_status(request, true)).await
+    }
+
+    async fn reactivate_user(
+        &self,
+        request: Request<UserStatusRequest>,
+    ) -> Result<Response<ApplyReply>, Status> {
+        Box::pin(self.set_status(request, false)).await
+    }
+
+    async fn request_password_reset(
+        &self,
+        request: Request<PasswordResetRequest>,
+    ) -> Result<Response<PasswordResetReply>, Status> {
+        Box::pin(self.begin_reset(request)).await?;
+        Ok(Response::new(PasswordResetReply {}))
+    }
+
+    async fn get_password_link(
+        &self,
+        request: Request<GetPasswordLinkRequest>,
+    ) -> Result<Response<PasswordLinkUser>, Status> {
+        let (_, user) = self.check_link(&request, &request.get_ref().token).await?;
+        let documents = self.local_documents().await?;
+        Ok(Response::new(link_tokens::link_user(&documents, &user)))
+    }
+
+    async fn use_password_link(
+        &self,
+        request: Request<UsePasswordLinkRequest>,
+    ) -> Result<Response<PasswordLinkUser>, Status> {
+        Box::pin(self.set_password_with_link(request)).await.map(Response::new)
+    }
+}
+
+impl UsersService {
+    pub(crate) fn new(
+        config: ConfigManager,
+        desk: DeskService,
+        authenticator: Authenticator,
+    ) -> Self {
+        Self {
+            config,
+            desk,
+            authenticator,
+            resets: Arc::new(Semaphore::new(CONCURRENT_RESETS_MAX)),
+        }
+    }
+
+    const fn shards(&self) -> &ShardRouter {
+        &self.config.querier.shards
+    }
+
+    /// Deactivates or reactivates a user with a configuration change on the directory's leader.
+    async fn set_status(
+        &self,
+        mut request: Request<UserStatusRequest>,
+        deactivated: bool,
+    ) -> Result<Response<ApplyReply>, Status> {
+        // A leader of the previous release would not know the service.
+        require_cluster_feature(self.shards(), STATUS_FEATURE).await?;
+        let (scope, editor) = (TenantScope::of(&request)?, ConfigEditPermissions::of(&mut request));
+        let by = requester_name(&request, &request.get_ref().by);
+        request.get_mut().by = by;
+
+        let local = |request| async move {
+            let change = self.set_status_as_leader(request, deactivated, scope, editor);
+            Box::pin(change).await.map(Response::new)
+        };
+        let remote = |channel: Channel, request: Request<UserStatusRequest>| async move {
+            let mut leader = UsersClient::new(channel);
+            if deactivated {
+                leader.deactivate_user(request).await
+            } else {
+                leader.reactivate_user(request).await
+            }
+        };
+        self.shards().run_at_directory_leader(request, ELECTION_WAIT, local, remote).await
+    }
+
+    async fn set_status_as_leader(
+        &self,
+        UserStatusRequest { name, note, by }: UserStatusRequest,
+        deactivated: bool,
+        scope: TenantScope,
+        editor: ConfigEditPermissions,
+    ) -> Result<ApplyReply, Status> {
+        let key =
+            DocumentKind::from_name("Agent").map(|kind| ConfigKey::new(kind, "", name.clone()));
+        let plan = move |current: &CurrentConfig| {
+            let user = key.and_then(|key| current.documents.get(&key));
+            let user = user.filter(|user| scope.record_name().is_none_or(|own| own == user.tenant));
+            let unknown = DocumentError { field: "name".to_owned(), ..DocumentError::default() };
+            let user = user.ok_or_else(|| vec![unknown])?;
+            let mut plan = config::plan_user_status(user, deactivated);
+            if !deactivated {
+                plan.warnings.extend(reactivation_warning(&current.documents, user));
+            }
+            Ok(plan)
+        };
+        let options = ConfigChangeOptions { by, editor, note, ..ConfigChangeOptions::default() };
+        let reply = Box::pin(self.config.change_as_leader(options, plan)).await?;
+
+        // A client must not have to look into a successful response to learn that nothing happened.
+        match reply.errors.first() {
+            None => Ok(reply),
+            Some(error) if error.field == "name" => {
+                Err(not_found_status("agent", &name, "agent list"))
+            }
+            Some(error) => Err(Status::permission_denied(error.message.clone())),
+        }
+    }
+}
+
+/// Warns that reactivating a provisioned user overrides the identity provider, which does not send an
+/// unchanged status again. It is no error, because an admin may have deactivated the user by mistake.
+fn reactivation_warning(documents: &DocumentStore, user: &Document) -> Option<DocumentError> {
+    let Some(Kind::Agent(agent)) = &user.kind else { return None };
+    let is_managed = agent.scim.is_some()
+        && config::scim_access(documents, &user.tenant) != ScimAccess::Disabled;
+    let message = if config::scim_record(user).is_some() {
+        "the identity provider manages this user, and will not deactivate them again if it already \
+         has; check that they are active there"
+    } else {
+        "the identity provider has deleted this user, and can no longer deactivate them; do that in \
+         Cordboard when they leave"
+    };
+    (is_managed && agent.deactivated).then(|| DocumentError {
+        document: format!("Agent {}", agent.name),
+        field: "deactivated".to_owned(),
+        message: message.to_owned(),
+        ..DocumentError::default()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::Agent;
+
+    use super::*;
+
+    #[test]
+    fn only_reactivating_a_provisioned_user_warns() {
+        let warns = |is_provisioned: bool, deactivated: bool| {
+            let scim = is_provisioned.then(Default::default);
+            let agent = Agent { name: "lena".into(), scim, deactivated, ..Agent::default() };
+            let user = Document { kind: Some(Kind::Agent(agent)), ..Document::default() };
+            reactivation_warning(&DocumentStore::default(), &user).is_some()
+        };
+        assert!(warns(true, true));
+        assert!(!warns(false, true) && !warns(true, false));
+    }
+}

@@ -1,0 +1,92 @@
+//! Lists the jobs that the configuration calls for.
+
+use std::{
+    collections::BTreeSet,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
+};
+
+use cluster_version::Feature;
+use node::directory::{Directory, document_tenant};
+use prost::Message;
+use proto::v1::{JobSchedule, RecordingKey, ScheduledJob, ScheduledJobKind as Kind, document};
+
+use crate::{quality_documents::tenants_with_rules, sms_delivery::SmsTenant};
+
+/// Returns all jobs. The tenants in `sampled` get a sampling job even if they have no rules.
+pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<String>) -> JobSchedule {
+    let documents = directory.document_store();
+    let cluster_version = directory.cluster_version();
+    let mut jobs = Vec::new();
+    let mut add = |kind: Kind, tenant: &str, revision: u64| {
+        let tenant = tenant.to_owned();
+        jobs.push(ScheduledJob { kind: kind.into(), tenant, name: String::new(), revision });
+    };
+
+    // These jobs cover all tenants, and ask the database where there is work.
+    add(Kind::Transcription, "", 0);
+    add(Kind::TranscriptExpiry, "", 0);
+    add(Kind::WebhookCleanup, "", 0);
+    if directory.has_webhooks() {
+        add(Kind::WebhookDelivery, "", 0);
+    }
+    if directory.has_recording_keys() {
+        add(Kind::RecordingProcessing, "", 0);
+    }
+
+    if Feature::Conversations.is_enabled(cluster_version) {
+        let mut periods = DefaultHasher::new();
+        history_retention_days(directory).for_each(|period| period.hash(&mut periods));
+        add(Kind::MessageCleanup, "", periods.finish());
+    }
+
+    for (tenant, days) in history_retention_days(directory) {
+        add(Kind::HistoryRetention, tenant, days.into());
+    }
+    for (tenant, row) in directory.recording_keys() {
+        add(Kind::RecordingRetention, tenant, hash(&[config::retention_policy(documents, tenant)]));
+        if row.keys.len() > 1 {
+            add(Kind::RecordingKeyRotation, tenant, key_revision(&row.keys));
+        }
+        if Feature::DatabaseJournal.is_enabled(cluster_version) {
+            add(Kind::RecordingManifests, tenant, key_revision(&row.keys));
+        }
+    }
+    for tenant in SmsTenant::names(directory) {
+        add(Kind::SmsOutbox, tenant, 0);
+    }
+
+    let with_rules: BTreeSet<&str> = tenants_with_rules(documents).collect();
+    sampled.extend(with_rules.iter().map(|tenant| (*tenant).to_owned()));
+    for tenant in &sampled {
+        add(Kind::EvaluationSampling, tenant, with_rules.contains(tenant.as_str()).into());
+    }
+    jobs.extend(super::mailboxes::jobs(documents));
+    JobSchedule { jobs, cluster_version, checked_at_us: 0 }
+}
+
+/// Returns true for the sampling job of a tenant that has rules.
+pub(super) fn has_sampling_rules(job: &ScheduledJob) -> bool {
+    job.kind() == Kind::EvaluationSampling && job.revision != 0
+}
+
+/// Returns the revision of the jobs that depend on a tenant's recording keys.
+pub(super) fn key_revision(keys: &[RecordingKey]) -> u64 {
+    hash(keys)
+}
+
+/// Returns the tenants whose history expires, each with its retention period.
+pub(super) fn history_retention_days(directory: &Directory) -> impl Iterator<Item = (&str, u32)> {
+    let centres = directory.document_store().of_kind_named("Centre");
+    centres.filter_map(|centre| match &centre.kind {
+        Some(document::Kind::Centre(settings)) if settings.history_retention_days > 0 => {
+            Some((document_tenant(centre), settings.history_retention_days))
+        }
+        _ => None,
+    })
+}
+
+fn hash(messages: &[impl Message]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    messages.iter().for_each(|message| hasher.write(&message.encode_to_vec()));
+    hasher.finish()
+}

@@ -1,0 +1,276 @@
+//! Adds the settings, keys and secrets to a job's task. Every task reads the directory as its leader,
+//! so a corrected retention period or a changed secret applies to the next batch.
+
+use std::sync::Arc;
+
+use api_types::TenantName;
+use node::{
+    directory::Directory,
+    monotonic_clock::{DAY_MS, now_us},
+    task_dispatcher::WorkerTaskError,
+};
+use proto::v1::{
+    ConversationTask, ExpireHistoryTask, MessageCleanup, RecordingExpiry, RecordingFormat,
+    RecordingTask, ScheduledJob, ScheduledJobKind, Task, WebhookCleanup, WebhookTask,
+    conversation_task, document, recording_task, task::Kind, webhook_task,
+};
+
+use super::{JobCoordinator, job_list};
+use crate::{
+    evaluation_sampling, recording_archive::task_for, transcription::documents_of,
+    webhook_delivery::subscriptions,
+};
+
+impl JobCoordinator {
+    /// Returns `None` if this node is not the leader, or if the job no longer exists.
+    pub(super) async fn add_settings(
+        &self,
+        job: &ScheduledJob,
+        task: Task,
+    ) -> Result<Option<Task>, WorkerTaskError> {
+        let kind = match task.kind {
+            Some(Kind::ExpireHistory(_)) => {
+                self.read(job, history_expiry).await.map(Kind::ExpireHistory)
+            }
+            Some(Kind::Conversations(_)) => {
+                let task = self.read(job, |directory, _| Some(message_cleanup(directory))).await;
+                task.map(|task| Kind::Conversations(task.into()))
+            }
+            Some(Kind::Recording(task)) => {
+                self.read(job, |it, job| recording_task(it, job, task)).await.map(Kind::Recording)
+            }
+            Some(Kind::Transcription(task)) => {
+                self.transcriptions.add_settings(&job.tenant, task).await.map(Kind::Transcription)
+            }
+            Some(Kind::Webhook(task)) => self.webhook_task(job, task).await?.map(Kind::Webhook),
+            Some(Kind::Sms(_)) => {
+                self.sms.next_poll(&job.tenant).await?.map(|it| Kind::Sms(it.into()))
+            }
+            Some(Kind::Mailbox(_)) => {
+                self.mailbox_task(job).await?.map(|it| Kind::Mailbox(it.into()))
+            }
+            Some(Kind::Quality(_)) => {
+                let documents = self.read(job, |it, _| Some(Arc::clone(it.document_store()))).await;
+                let tenant = TenantName::new(&job.tenant).wire_name();
+                let task =
+                    documents.map(|it| evaluation_sampling::task(&it, tenant, now_us() / 1_000));
+                task.map(|task| Kind::Quality(task.into()))
+            }
+            _ => None,
+        };
+        Ok(kind.map(|kind| Task { kind: Some(kind), ..Task::default() }))
+    }
+
+    /// Reads the directory for a job, if this node leads it.
+    pub(super) async fn read<T: Send + 'static>(
+        &self,
+        job: &ScheduledJob,
+        read: impl FnOnce(&Directory, &ScheduledJob) -> Option<T> + Send + 'static,
+    ) -> Option<T> {
+        let job = job.clone();
+        self.shards.queries().read_directory_as_leader(move |it| read(it, &job)).await.ok()?
+    }
+
+    async fn webhook_task(
+        &self,
+        job: &ScheduledJob,
+        task: WebhookTask,
+    ) -> Result<Option<WebhookTask>, WorkerTaskError> {
+        let Some(webhook_task::Operation::Deliver(requested)) = task.operation else {
+            let cleanup = self.read(job, |directory, _| Some(existing_webhooks(directory))).await;
+            let operation = cleanup.map(webhook_task::Operation::CleanUp);
+            return Ok(operation.map(|it| WebhookTask { webhook: None, operation: Some(it) }));
+        };
+
+        let found = self
+            .read(job, |it, job| it.webhook(TenantName::new(&job.tenant).wire_name(), &job.name));
+        let Some(webhook) = found.await else { return Ok(None) };
+        let endpoint = self.webhooks.endpoint(&webhook, requested.sending_ms).await?;
+        let operation = Some(webhook_task::Operation::Deliver(endpoint));
+        Ok(Some(WebhookTask { webhook: Some(webhook.subscription), operation }))
+    }
+}
+
+fn history_expiry(directory: &Directory, job: &ScheduledJob) -> Option<ExpireHistoryTask> {
+    let (_, days) = job_list::history_retention_days(directory).find(|it| it.0 == job.tenant)?;
+    Some(ExpireHistoryTask {
+        before_ms_by_tenant: [(job.tenant.clone(), days_ago_ms(days))].into(),
+    })
+}
+
+/// Conversations expire with the history.
+fn message_cleanup(directory: &Directory) -> ConversationTask {
+    let periods = job_list::history_retention_days(directory);
+    let limits = periods.map(|(tenant, days)| (tenant.to_owned(), days_ago_ms(days)));
+    let cleanup = MessageCleanup { before_ms_by_tenant: limits.collect() };
+    let operation = Some(conversation_task::Operation::CleanUp(cleanup));
+    ConversationTask { operation, ..ConversationTask::default() }
+}
+
+fn days_ago_ms(days: u32) -> u64 {
+    (now_us() / 1_000).saturating_sub(u64::from(days) * DAY_MS)
+}
+
+fn recording_task(
+    directory: &Directory,
+    job: &ScheduledJob,
+    requested: RecordingTask,
+) -> Option<RecordingTask> {
+    // The database can know tenants of an earlier cluster, whose keys this one does not have.
+    let tenant = directory.recording_tenant(&job.tenant)?;
+
+    // A round must use the same keys throughout, so a change of keys makes it start again.
+    let depends_on_keys = matches!(
+        job.kind(),
+        ScheduledJobKind::RecordingKeyRotation | ScheduledJobKind::RecordingManifests
+    );
+    if depends_on_keys && job.revision != job_list::key_revision(&tenant.keys) {
+        return None;
+    }
+
+    let mut operation = requested.operation?;
+    if let recording_task::Operation::Expire(batch) = &mut operation {
+        let policy = directory.retention_policy(&job.tenant, now_us() / 1_000);
+        let rules = config::recording_expiry(directory.document_store(), &job.tenant, &policy);
+        *batch = RecordingExpiry { cursor: std::mem::take(&mut batch.cursor), ..rules };
+    }
+    let subscriptions = subscriptions(directory, [TenantName::new(&job.tenant).wire_name()]);
+    Some(RecordingTask {
+        operation: Some(operation),
+        keeps_codec: keeps_codec(directory, &job.tenant),
+        ..task_for(&tenant, subscriptions)
+    })
+}
+
+/// Returns whether a tenant's Centre asks for recordings in the call's own codec.
+fn keeps_codec(directory: &Directory, tenant: &str) -> bool {
+    documents_of(directory.document_store(), "Centre", tenant).any(|kind| {
+        matches!(kind, document::Kind::Centre(it) if it.recording_format() == RecordingFormat::Original)
+    })
+}
+
+/// Lists the webhooks, ordered by tenant and name.
+pub(super) fn existing_webhooks(directory: &Directory) -> WebhookCleanup {
+    let existing = directory.webhooks(None).into_iter().map(|it| it.subscription).collect();
+    // A cluster without any configuration may be waiting for its backup to be restored, so no
+    // webhook counts as deleted.
+    let as_of_ms = if directory.document_store().is_empty() { 0 } else { directory.now_ms() };
+    WebhookCleanup { existing, as_of_ms }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::{
+        BootstrapCluster, Centre, ChangeRecordingKeys, DirectoryEntry, Document, PutDocuments,
+        RecordingKey, RecordingPublicKey, Tenant, change_recording_keys::Change, directory_entry,
+    };
+
+    use super::*;
+
+    fn apply(directory: &mut Directory, at_ms: u64, kind: directory_entry::Kind) {
+        let entry = DirectoryEntry { at_ms, id: None, kind: Some(kind) };
+        directory.apply(entry).expect("the entry is accepted");
+    }
+
+    fn bootstrapped() -> Directory {
+        let cluster = BootstrapCluster {
+            cluster: "c".into(),
+            secret: vec![7; 32],
+            realm: "cordboard".into(),
+            shards: vec![1],
+            rules: 15,
+        };
+        let mut directory = Directory::default();
+        apply(&mut directory, 1, directory_entry::Kind::Found(cluster));
+        directory
+    }
+
+    fn put(directory: &mut Directory, upserts: Vec<Document>) {
+        let put = PutDocuments { base_version: directory.version(), upserts, ..Default::default() };
+        apply(directory, 100, directory_entry::Kind::PutDocuments(put));
+    }
+
+    fn tenant(name: &str) -> Document {
+        let tenant = Tenant { name: name.into(), ..Tenant::default() };
+        Document { kind: Some(document::Kind::TenantItself(tenant)), ..Document::default() }
+    }
+
+    fn centre(tenant: &str, history_retention_days: u32) -> Document {
+        let centre = Centre { name: "main".into(), history_retention_days, ..Centre::default() };
+        let kind = Some(document::Kind::Centre(centre.into()));
+        Document { kind, tenant: tenant.into(), ..Document::default() }
+    }
+
+    fn add_key(directory: &mut Directory, version: u32) {
+        let key = RecordingKey {
+            public: Some(RecordingPublicKey { tenant: 1, version, key: vec![7; 32] }),
+            encrypted_private_key: vec![7],
+            master_key_id: "master".into(),
+            created_at_ms: 5,
+        };
+        let change = ChangeRecordingKeys { tenant: 1, change: Some(Change::Add(key)) };
+        apply(directory, 9, directory_entry::Kind::ChangeRecordingKeys(change));
+    }
+
+    fn jobs(directory: &Directory, kind: ScheduledJobKind) -> Vec<ScheduledJob> {
+        let mut jobs = job_list::schedule(directory, Default::default()).jobs;
+        jobs.retain(|job| job.kind() == kind);
+        jobs
+    }
+
+    #[test]
+    fn history_of_a_tenant_without_a_retention_period_never_expires() {
+        let mut directory = bootstrapped();
+        let documents = vec![tenant("acme"), centre("", 0), centre("acme", 7)];
+        put(&mut directory, documents);
+
+        let listed = jobs(&directory, ScheduledJobKind::HistoryRetention);
+        let [job] = &listed[..] else { panic!("{listed:?}") };
+        let expiry = history_expiry(&directory, job).expect("the tenant has a retention period");
+        assert_eq!(Vec::from_iter(expiry.before_ms_by_tenant.keys()), ["acme"]);
+        let age_ms = now_us() / 1_000 - expiry.before_ms_by_tenant["acme"];
+        assert_eq!(age_ms / DAY_MS, 7);
+
+        let other = ScheduledJob { tenant: "main".into(), ..job.clone() };
+        assert_eq!(history_expiry(&directory, &other), None);
+    }
+
+    #[test]
+    fn key_rotation_is_refused_once_the_keys_have_changed() {
+        let mut directory = bootstrapped();
+        add_key(&mut directory, 1);
+        assert_eq!(jobs(&directory, ScheduledJobKind::RecordingKeyRotation), []);
+
+        add_key(&mut directory, 2);
+        let job = jobs(&directory, ScheduledJobKind::RecordingKeyRotation).remove(0);
+        let operation = Some(recording_task::Operation::RewrapDataKeys(true));
+        let requested = RecordingTask { operation, ..RecordingTask::default() };
+        let task = recording_task(&directory, &job, requested.clone());
+        assert_eq!(task.map(|task| (task.tenant, task.keys.len())), Some(("main".into(), 2)));
+
+        add_key(&mut directory, 3);
+        assert_eq!(recording_task(&directory, &job, requested), None);
+    }
+
+    #[test]
+    fn only_the_tenant_that_asks_for_it_keeps_its_codec() {
+        let mut directory = bootstrapped();
+        let recording_format = RecordingFormat::Original.into();
+        let original = Centre { name: "main".into(), recording_format, ..Centre::default() };
+        let kind = Some(document::Kind::Centre(original.into()));
+        let documents = vec![tenant("acme"), centre("", 0), Document { kind, ..centre("acme", 0) }];
+        put(&mut directory, documents);
+
+        assert!(keeps_codec(&directory, "acme") && !keeps_codec(&directory, "main"));
+    }
+
+    #[test]
+    fn no_webhook_counts_as_deleted_in_a_cluster_without_configuration() {
+        let mut directory = bootstrapped();
+        add_key(&mut directory, 1);
+        assert_eq!(existing_webhooks(&directory).as_of_ms, 0);
+
+        put(&mut directory, vec![centre("", 0)]);
+        assert_eq!(existing_webhooks(&directory).as_of_ms, 100);
+    }
+}

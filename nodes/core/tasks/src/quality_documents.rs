@@ -1,0 +1,83 @@
+//! Looks up the evaluation forms, sampling rules and evaluators in the configuration.
+
+use api_types::TenantName;
+use config::DocumentStore;
+use proto::v1::{Agent, EvaluationForm, HistoryVisibility, QualityUser, SamplingRule, document};
+
+/// Returns the forms of a tenant (empty for `main`) with their titles.
+pub fn forms<'a>(
+    documents: &'a DocumentStore,
+    tenant: &'a str,
+) -> impl Iterator<Item = (&'a EvaluationForm, &'a str)> {
+    documents.of_kind_named("EvaluationForm").filter_map(move |document| match &document.kind {
+        Some(document::Kind::EvaluationForm(form)) if document.tenant == tenant => {
+            Some((form, document.title.as_str()))
+        }
+        _ => None,
+    })
+}
+
+/// Returns a form of a tenant (empty for `main`) with its defaults filled in.
+pub fn form(documents: &DocumentStore, tenant: &str, name: &str) -> Option<EvaluationForm> {
+    let document::Kind::EvaluationForm(form) =
+        documents.find("EvaluationForm", tenant, name)?.kind.as_ref()?
+    else {
+        return None;
+    };
+    Some(with_defaults(form))
+}
+
+/// Returns a copy in which unset fields have their defaults.
+pub fn with_defaults<T: api_types::Fields + Clone>(message: &T) -> T {
+    let mut message = message.clone();
+    api_types::fill_defaults(&mut message);
+    message
+}
+
+/// Returns the active ones of the named users of a tenant (empty for `main`) whose role lets them evaluate,
+/// each with the teams that they are limited to.
+pub fn evaluators<'a>(
+    documents: &DocumentStore,
+    tenant: &str,
+    names: impl IntoIterator<Item = &'a str>,
+) -> Vec<QualityUser> {
+    let users = names.into_iter().filter_map(|name| {
+        match documents.find("Agent", tenant, name)?.kind.as_ref()? {
+            document::Kind::Agent(user) if config::can_evaluate(user) && !user.deactivated => {
+                Some(user)
+            }
+            _ => None,
+        }
+    });
+    let evaluator = |user: &Agent| {
+        let members = user.leads.iter().flat_map(|team| documents.agents_of_team(tenant, team));
+        let agents = members.filter_map(|member| config::key(member)).map(|key| key.name);
+        let limits = HistoryVisibility {
+            // Only workers from before cluster version 15 decide by the current members.
+            agents: agents.collect(),
+            teams: user.leads.clone(),
+            user: user.name.clone(),
+            queues: Vec::new(),
+        };
+        let visibility = (!user.leads.is_empty()).then_some(limits);
+        QualityUser { name: user.name.clone(), visibility, is_admin: false }
+    };
+    users.map(evaluator).collect()
+}
+
+/// Returns the tenant of each sampling rule.
+pub(crate) fn tenants_with_rules(documents: &DocumentStore) -> impl Iterator<Item = &str> {
+    documents
+        .of_kind_named("SamplingRule")
+        .map(|document| TenantName::new(&document.tenant).display_name())
+}
+
+/// Returns the rules of a tenant (empty for `main`) with their defaults filled in.
+pub(crate) fn rules_of(documents: &DocumentStore, tenant: &str) -> Vec<SamplingRule> {
+    let rules =
+        documents.of_kind_named("SamplingRule").filter_map(|document| match &document.kind {
+            Some(document::Kind::SamplingRule(rule)) if document.tenant == tenant => Some(rule),
+            _ => None,
+        });
+    rules.map(with_defaults).collect()
+}
