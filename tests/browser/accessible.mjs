@@ -18,8 +18,17 @@ export async function assertNoViolations(page, label) {
   // Compiling axe is expensive, and it stays loaded until the page reloads.
   if (!await page.evaluate(() => 'axe' in globalThis)) await page.evaluate(axe);
   const problems = await page.evaluate(async () => {
+    // Any control can be half under a sticky bar, depending on how far the last click has scrolled. axe would call it too small.
+    const bars = [...document.body.querySelectorAll('*')].filter((element) => getComputedStyle(element).position === 'sticky');
+    const unstuck = new CSSStyleSheet();
+    unstuck.replaceSync('[data-unstuck] { position: relative !important; inset: auto !important }');
+    document.adoptedStyleSheets.push(unstuck);
+    for (const bar of bars) bar.toggleAttribute('data-unstuck', true);
+
     // By default, axe also describes every element that passes.
     const { violations } = await Reflect.get(globalThis, 'axe').run({ resultTypes: ['violations'], selectors: false, runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'] });
+    for (const bar of bars) bar.toggleAttribute('data-unstuck', false);
+    document.adoptedStyleSheets = document.adoptedStyleSheets.filter((sheet) => sheet !== unstuck);
     return violations.filter((/** @type {any} */ violation) => ['serious', 'critical'].includes(violation.impact))
       .map((/** @type {any} */ violation) => `${violation.id}: ${violation.nodes.map((/** @type {any} */ node) => node.html).join(' | ')}`);
   });
