@@ -142,9 +142,9 @@ async fn run(db: &Database, task: &CampaignTask) -> Result<CampaignResult, Failu
     Ok(result.into_inner())
 }
 
-/// Returns the name under which the database stores the task's tenant.
-fn tenant_of(task: &CampaignTask) -> &str {
-    TenantName::new(&task.tenant).display_name()
+/// Returns the task's tenant.
+fn tenant_of(task: &CampaignTask) -> TenantName<&str> {
+    TenantName::new(&task.tenant)
 }
 
 /// Returns the document of the campaign that a request names.

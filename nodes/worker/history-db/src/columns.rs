@@ -10,9 +10,9 @@ const NAME_BYTES_MAX: usize = 512;
 /// The limit for notes, IVR variables and other free text.
 const TEXT_BYTES_MAX: usize = 16 * 1024;
 
-/// Returns the name of the record's tenant, which is `main` for the default tenant.
-pub(crate) fn tenant(record: &Record) -> String {
-    stored_name(TenantName::new(&record.tenant).display_name())
+/// Returns the record's tenant exactly as the database will hold it.
+pub(crate) fn tenant(record: &Record) -> TenantName {
+    TenantName::new(&stored_name(&record.tenant)).into_owned()
 }
 
 /// Formats a call ID as `cordctl` prints it.

@@ -20,7 +20,7 @@ use std::{
 };
 
 use api_types::{
-    number_key,
+    TenantName, number_key,
     v1::{
         CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, Channel,
         ConversationContactRecord, Record, SegmentKind, record::Kind,
@@ -40,7 +40,7 @@ use crate::{
 /// A contact that the current transaction has added. A CDR that was stored before has none.
 pub(crate) struct NewContact<'a> {
     pub(crate) contact_id: i64,
-    pub(crate) tenant: String,
+    pub(crate) tenant: TenantName,
     pub(crate) call_id: String,
     pub(crate) call: &'a CallRecord,
     /// The record that contains `call`, for chat, SMS and e-mail.
@@ -54,7 +54,7 @@ pub(crate) struct NewContact<'a> {
 sql_row! {
     struct AddedContact {
         contact_id: i64,
-        tenant: String,
+        tenant: TenantName,
         call_id: String,
         started_ms: u64 as Time = "started_at",
     }
@@ -89,9 +89,9 @@ pub(crate) async fn insert<'a>(
         let Some(call) = cdr_in(record, channel) else { continue };
         let text = text_contact(record);
         let (tenant, call_id) = (columns::tenant(record), columns::call_id(call.call));
-        let (team, disposition) =
-            (teams.of_last_agent(&tenant, call), dispositions.latest(&tenant, call.call));
-        let mut contact = contact_row(&tenant, call, team, disposition);
+        let team = teams.of_last_agent(tenant.as_ref(), call);
+        let disposition = dispositions.latest(tenant.as_ref(), call.call);
+        let mut contact = contact_row(tenant.as_ref(), call, team, disposition);
         if tx.has_journal_tables() {
             contact.push(("recording_missed_reason", name(&call.recording_missed_reason)));
             contact.push(("result", call_result(call, &timeline(call)).name().into()));
@@ -115,7 +115,7 @@ pub(crate) async fn insert<'a>(
         };
         let segments = timeline(call);
         let contact_id = row.contact_id;
-        let earlier_teams = teams.of_earlier_agents(&tenant, call);
+        let earlier_teams = teams.of_earlier_agents(tenant.as_ref(), call);
         new_contacts.push(NewContact {
             contact_id,
             tenant,
@@ -158,7 +158,7 @@ pub(crate) async fn insert_details(
             surveys.push(vec![
                 ("contact_id", contact.contact_id.into()),
                 ("position", Value::Int(position)),
-                ("tenant", contact.tenant.as_str().into()),
+                ("tenant", contact.tenant.as_ref().into()),
                 ("call_id", contact.call_id.as_str().into()),
                 ("queue", name(&survey.queue)),
                 ("agent", name(&survey.agent)),
@@ -217,7 +217,7 @@ fn has_timeline(call: &CallRecord) -> bool {
 }
 
 pub(crate) fn contact_row(
-    tenant: &str,
+    tenant: TenantName<&str>,
     call: &CallRecord,
     team: &str,
     disposition: &str,
@@ -328,7 +328,7 @@ fn segment_row(
     let mut row = vec![
         ("contact_id", contact.contact_id.into()),
         ("position", position.into()),
-        ("tenant", contact.tenant.as_str().into()),
+        ("tenant", contact.tenant.as_ref().into()),
         ("call_id", contact.call_id.as_str().into()),
         ("kind", kind.into()),
         ("started_at", Value::Time(segment.from_ms)),

@@ -43,7 +43,7 @@ pub use self::{
 };
 use crate::{Database, Error};
 
-/// The conversations of all tenants. A tenant's name may be in either spelling.
+/// The conversations of all tenants.
 #[derive(Clone)]
 pub struct MessageStore {
     db: Database,
@@ -66,7 +66,8 @@ impl MessageStore {
             let reason = "the worker does not support this task; upgrade the worker";
             return Err(Error::InvalidRequest(reason.into()));
         };
-        let (tenant, visibility) = (tenant_key(&tenant), visibility.as_ref());
+        let tenant = TenantName::new(&tenant);
+        let visibility = visibility.as_ref();
 
         let result = match Request::from(operation) {
             Request::Sync(sync, responder) => {
@@ -99,9 +100,4 @@ impl fmt::Debug for MessageStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("MessageStore").finish_non_exhaustive()
     }
-}
-
-/// Returns a tenant's name in the database and in the recording store.
-fn tenant_key(tenant: &str) -> &str {
-    TenantName::new(tenant).display_name()
 }

@@ -8,7 +8,7 @@ mod table_copy;
 
 use std::time::Duration;
 
-use api_types::v1::{DatabaseCopy, database_copy::State, journal_write};
+use api_types::v1::{DatabaseCopy, database_copy::State};
 
 use self::table_copy::TableCopy;
 use crate::{
@@ -133,7 +133,7 @@ async fn run(source: &Database, target: &Database, client: &JournalClient) -> Re
 async fn switch(client: &JournalClient, copied: &DatabaseCopy) -> Result<(), Error> {
     let mut attempts = 1;
     loop {
-        match client.write("", journal_write::Kind::Copied(copied.clone())).await {
+        match client.report_copy(copied.clone()).await {
             Err(_) if attempts < SWITCH_ATTEMPTS => attempts += 1,
             result => return result,
         }

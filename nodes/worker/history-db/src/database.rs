@@ -14,6 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use api_types::TenantName;
 use fair_share::Limits;
 use futures::future::BoxFuture;
 
@@ -37,7 +38,7 @@ const ONE_CONNECTION: Limits = Limits::new(1, 0);
 
 /// Repairs a tenant's rows after a rewind. That involves every feature, so the module `recovery`
 /// supplies it together with the journal.
-pub(crate) type Recover = fn(Database, String) -> BoxFuture<'static, Result<(), Error>>;
+pub(crate) type Recover = fn(Database, TenantName) -> BoxFuture<'static, Result<(), Error>>;
 
 /// A history database with its connection pools. Clones share the pools.
 #[derive(Clone)]

@@ -1,15 +1,18 @@
 //! The do-not-call (DNC) list of each tenant. Neither retention nor `cordctl forget` removes entries.
 //!
-//! Tenants are named as in the database, and numbers are in E.164 format. Single changes go to the
-//! journal. If a rewind loses an entry whose number has since been erased, the journal has only the
-//! number's hash, so the entry continues in `do_not_call_hashes`.
+//! Numbers are in E.164 format. Single changes go to the journal. If a rewind loses an entry whose
+//! number has since been erased, the journal has only the number's hash, so the entry continues in
+//! `do_not_call_hashes`.
 
 pub(crate) mod campaign_contacts;
 pub(crate) mod registry;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use api_types::v1::{DoNotCallEntry, JournalDoNotCall, journal_change::Kind, journal_total};
+use api_types::{
+    TenantName,
+    v1::{DoNotCallEntry, JournalDoNotCall, journal_change::Kind, journal_total},
+};
 
 use crate::{
     Error, Transaction, Value, columns,
@@ -72,7 +75,7 @@ sql_row! {
 #[async_macros::boxed]
 pub async fn add(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &[DoNotCallEntry],
 ) -> Result<usize, Error> {
     let mut entries = without_outdated(tx, tenant, entries).await?;
@@ -116,7 +119,7 @@ fn contact_reason(campaign: &str) -> String {
 /// arrives again, and must not undo a later change.
 async fn without_outdated<'a>(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &'a [DoNotCallEntry],
 ) -> Result<Vec<&'a DoNotCallEntry>, Error> {
     let numbers: Vec<&str> = entries.iter().map(|entry| entry.number.as_str()).collect();
@@ -131,7 +134,7 @@ async fn without_outdated<'a>(
 /// Inserts entries, adds them to the journal, and returns how many were new.
 async fn insert_and_record(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &[&DoNotCallEntry],
 ) -> Result<usize, Error> {
     let count = insert(tx, tenant, entries).await?.added;
@@ -157,7 +160,7 @@ async fn insert_and_record(
 /// Adds the entries of a user's request, and returns how many were new.
 pub(crate) async fn add_or_import(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &[DoNotCallEntry],
 ) -> Result<usize, Error> {
     if entries.len() <= SINGLE_ENTRIES_MAX {
@@ -172,7 +175,7 @@ pub(crate) async fn add_or_import(
 
 async fn mark_open_attempts(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &[&DoNotCallEntry],
 ) -> Result<(), Error> {
     if entries.is_empty() || !tx.has_journal_tables() {
@@ -192,7 +195,7 @@ async fn mark_open_attempts(
 #[async_macros::boxed]
 pub async fn lift_sms_opt_out(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
     at_ms: u64,
 ) -> Result<LiftOutcome, Error> {
@@ -206,7 +209,7 @@ pub async fn lift_sms_opt_out(
 
 async fn lift_contact(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
     at_ms: u64,
 ) -> Result<bool, Error> {
@@ -228,7 +231,7 @@ async fn lift_contact(
 /// opt-out.
 async fn remaining_contact_entry(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
 ) -> Result<Option<DoNotCallEntry>, Error> {
     let sql = "SELECT added_at FROM stored_do_not_call
@@ -251,7 +254,7 @@ async fn remaining_contact_entry(
 /// Returns true if only SMS opt-outs have asked for a number's entry.
 async fn has_only_sms_opt_outs(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
 ) -> Result<bool, Error> {
     let sql = "SELECT 1 FROM stored_do_not_call
@@ -263,7 +266,7 @@ async fn has_only_sms_opt_outs(
 /// is after `at_ms`. Returns true if it was deleted.
 async fn lift(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
     source: &str,
     at_ms: u64,
@@ -293,7 +296,7 @@ fn is_sms_source(source: &str) -> bool {
 /// Removes a number, and returns whether it was listed.
 pub(crate) async fn remove(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
     now_ms: u64,
 ) -> Result<bool, Error> {
@@ -318,7 +321,11 @@ pub(crate) async fn remove(
 
 /// Returns true if a number is listed.
 #[async_macros::boxed]
-pub async fn contains(tx: &mut Transaction, tenant: &str, number: &str) -> Result<bool, Error> {
+pub async fn contains(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    number: &str,
+) -> Result<bool, Error> {
     Ok(!listed_among(tx, tenant, &[number]).await?.is_empty())
 }
 
@@ -326,7 +333,7 @@ pub async fn contains(tx: &mut Transaction, tenant: &str, number: &str) -> Resul
 #[async_macros::boxed]
 pub async fn listed_among(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     numbers: &[&str],
 ) -> Result<HashSet<String>, Error> {
     let keys = numbers.iter().map(|number| vec![tenant.into(), (*number).into()]).collect();
@@ -341,7 +348,7 @@ pub async fn listed_among(
 /// Returns when a number that is listed only by its hash was added.
 pub(crate) async fn hashed_entry_time(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
 ) -> Result<Option<u64>, Error> {
     let change = hashed_changes(tx, tenant, &[number]).await?.remove(number);
@@ -351,7 +358,7 @@ pub(crate) async fn hashed_entry_time(
 /// Applies a change from the journal again.
 pub(crate) async fn replay(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     change: &JournalDoNotCall,
 ) -> Result<(), Error> {
     if change.is_removed {
@@ -385,7 +392,7 @@ pub(crate) async fn replay(
 /// Inserts entries. A number that is listed keeps its entry, which notes the second request.
 async fn insert(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &[&DoNotCallEntry],
 ) -> Result<Inserted, Error> {
     let has_opt_out_times = tx.has_journal_tables();
@@ -437,14 +444,14 @@ async fn insert(
     Ok(Inserted { added, confirmed: confirmed + replaced })
 }
 
-async fn delete(tx: &mut Transaction, tenant: &str, number: &str) -> Result<(), Error> {
+async fn delete(tx: &mut Transaction, tenant: TenantName<&str>, number: &str) -> Result<(), Error> {
     let sql = "DELETE FROM stored_do_not_call WHERE tenant = $1 AND number = $2";
     tx.execute(sql, &[tenant.into(), number.into()]).await.map(drop)
 }
 
 async fn store_hash(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     change: &JournalDoNotCall,
 ) -> Result<(), Error> {
     let row = vec![
@@ -459,7 +466,7 @@ async fn store_hash(
 /// Returns the rows of `do_not_call_hashes` that these numbers have, by number.
 async fn hashed_changes(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     numbers: &[&str],
 ) -> Result<HashMap<String, HashedChange>, Error> {
     let Some(hasher) = tx.number_hasher(tenant).filter(|_| tx.has_number_hashes(tenant)) else {
@@ -476,7 +483,7 @@ async fn hashed_changes(
 /// Returns the listed number that has a hash. It reads the whole list.
 async fn find_by_hash(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     hash: &[u8],
 ) -> Result<Option<String>, Error> {
     let Some(hasher) = tx.number_hasher(tenant) else { return Ok(None) };

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{ContactRecord, ErasedCall};
+use api_types::{
+    TenantName,
+    v1::{ContactRecord, ErasedCall},
+};
 
 use crate::{
     Database, Error, Transaction, columns,
@@ -24,13 +27,13 @@ sql_row! {
         connected_party: bool,
     }
 
-    struct Erasure { tenant: String, erased: ErasedCall }
+    struct Erasure { tenant: TenantName, erased: ErasedCall }
 }
 
 /// Stores erasures, and returns those that are new.
 pub(crate) async fn insert(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<Vec<ErasedCall>, Error> {
     let rows = calls.iter().map(|call| to_row(tenant, call)).collect();
@@ -39,18 +42,21 @@ pub(crate) async fn insert(
 
 /// Makes the next vacuum step rebuild a SQLite file, after an erasure that concerns no call. The row
 /// that it stores selects no data.
-pub(crate) async fn request_vacuum(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+pub(crate) async fn request_vacuum(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+) -> Result<(), Error> {
     let row = to_row(tenant, &ErasedCall::default());
     let key: Vec<&str> = row.iter().map(|(column, _)| *column).collect();
     let suffix = format!("ON CONFLICT ({}) DO UPDATE SET vacuumed = FALSE", key.join(", "));
     tx.insert("erased_calls", vec![row], &suffix).await
 }
 
-/// Returns the erasures of the calls with these IDs, each with its tenant's name in the database.
+/// Returns the erasures of the calls with these IDs, each with its tenant.
 pub(crate) async fn stored_erasures(
     tx: &mut Transaction,
     calls: BTreeSet<u64>,
-) -> Result<Vec<(String, ErasedCall)>, Error> {
+) -> Result<Vec<(TenantName, ErasedCall)>, Error> {
     let keys = calls.into_iter().map(|call| vec![columns::call_id(call).into()]).collect();
     let rows: Vec<Erasure> = tx.fetch_each(ERASURES_OF_CALL, keys).await?;
     Ok(rows.into_iter().map(|row| (row.tenant, row.erased)).collect())
@@ -71,13 +77,14 @@ pub(crate) async fn erased_contacts(
         periods.entry(key).or_default().push(erased.from_ms..=erased.until_ms);
     }
     let is_erased = |contact: &&ContactRecord| {
-        let periods = periods.get(&(contact.tenant.clone(), contact.call_id.clone()));
+        let tenant = TenantName::new(&contact.tenant).into_owned();
+        let periods = periods.get(&(tenant, contact.call_id.clone()));
         periods.into_iter().flatten().any(|period| period.contains(&contact.started_at_ms))
     };
     Ok(contacts.iter().filter(is_erased).map(|contact| contact.contact_id).collect())
 }
 
-fn to_row(tenant: &str, call: &ErasedCall) -> NamedValues {
+fn to_row(tenant: TenantName<&str>, call: &ErasedCall) -> NamedValues {
     row::encode(call, [("tenant", tenant.into())])
 }
 

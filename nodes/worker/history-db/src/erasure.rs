@@ -49,18 +49,12 @@ impl Database {
                 responder.reply(())
             }
             Request::EraseCampaignContacts(search, responder) => {
-                crate::campaigns::erase_contacts(
-                    self,
-                    TenantName::new(&search.tenant).display_name(),
-                    &search,
-                )
-                .await?;
+                let tenant = TenantName::new(&search.tenant);
+                crate::campaigns::erase_contacts(self, tenant, &search).await?;
                 responder.reply(())
             }
             Request::CountPendingRecordings(tenant, responder) => {
-                let pending = self
-                    .pending_recording_erasures(TenantName::new(&tenant).display_name())
-                    .await?;
+                let pending = self.pending_recording_erasures(TenantName::new(&tenant)).await?;
                 responder.reply(pending.len() as u64)
             }
             Request::Vacuum(_, responder) => {
@@ -72,7 +66,7 @@ impl Database {
     }
 
     async fn erase_calls(&self, tombstone: &Tombstone) -> Result<(), Error> {
-        let tenant = TenantName::new(&tombstone.tenant).display_name();
+        let tenant = TenantName::new(&tombstone.tenant);
         let mut tx = self.begin_for(tenant).await?;
         Box::pin(erase_calls(&mut tx, tenant, &tombstone.calls)).await?;
         tx.commit().await
@@ -117,7 +111,7 @@ impl Database {
 /// Erases the calls that have not been erased yet. The transaction must hold the tenant's lock.
 pub(crate) async fn erase_calls(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), Error> {
     let calls = erased_calls::insert(tx, tenant, calls).await?;
@@ -146,7 +140,7 @@ pub(crate) async fn without_erased_data<'a>(
     let calls = task.records.iter().filter_map(call_of).collect();
     let mut erased = ErasedCalls::default();
     for (tenant, call) in stored_erasures(tx, calls).await? {
-        erased.extend(TenantName::new(&tenant).wire_name(), &[call]);
+        erased.extend(tenant.wire_name(), &[call]);
     }
     let mut result = Cow::Borrowed(task);
     for (index, record) in task.records.iter().enumerate() {

@@ -8,7 +8,10 @@ mod audit_log;
 
 use std::collections::BTreeSet;
 
-use api_types::v1::{Channel, Record, StoreHistoryTask, record::Kind};
+use api_types::{
+    TenantName,
+    v1::{Channel, Record, StoreHistoryTask, record::Kind},
+};
 
 use crate::{Database, Error, Transaction};
 use crate::{
@@ -26,7 +29,7 @@ impl Database {
         }
         let gap_tenants = crate::campaigns::tenants_affected_by_gap(self, task).await?;
         let tenants = tenants_of(&task.records, &gap_tenants);
-        let tenants: Vec<&str> = tenants.iter().map(String::as_str).collect();
+        let tenants: Vec<_> = tenants.iter().map(TenantName::as_ref).collect();
         let mut tx = self.begin_for_all(&tenants).await?;
         let stored = lock_cursor(&mut tx, task).await?;
         if stored != task.previous_cursor {
@@ -59,7 +62,7 @@ impl Database {
         Box::pin(crate::campaigns::store(&mut tx, task, &gap_tenants, &new_contacts)).await?;
         // This comes last, because deliveries wait for the rows that it locks.
         crate::webhook_outbox::enqueue(&mut tx, task).await?;
-        tenants.iter().for_each(|tenant| tx.record_checkpoint(tenant));
+        tenants.iter().for_each(|tenant| tx.record_checkpoint(*tenant));
         tx.commit().await?;
         Ok(task.cursor.clone())
     }
@@ -73,7 +76,7 @@ async fn lock_cursor(tx: &mut Transaction, task: &StoreHistoryTask) -> Result<St
 }
 
 /// Returns the tenants to lock. After a tenant has moved, two shards can export its records at once.
-fn tenants_of(records: &[Record], others: &[String]) -> BTreeSet<String> {
+fn tenants_of(records: &[Record], others: &[TenantName]) -> BTreeSet<TenantName> {
     // The audit log belongs to no tenant.
     let records = records.iter().filter(|record| !matches!(record.kind, Some(Kind::Audit(_))));
     records.map(columns::tenant).chain(others.iter().cloned()).collect()

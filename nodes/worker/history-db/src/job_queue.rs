@@ -19,6 +19,8 @@ sql_row! {
         due_ms: u64,
     }
 
+    /// The tenant is text as in [`Slot`], because it is empty for a job that covers all tenants. As a
+    /// `TenantName`, that job would share the default tenant's lease.
     struct LeaseRow { tenant: String, name: String, slot: u32, lease: Lease }
 }
 

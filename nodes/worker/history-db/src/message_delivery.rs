@@ -1,6 +1,6 @@
 //! The order of a reply's delivery states, and the way in which the SMS outbox reports them.
 
-use api_types::v1::MessageDeliveryState as State;
+use api_types::{TenantName, v1::MessageDeliveryState as State};
 
 use crate::{
     Error, Transaction,
@@ -28,7 +28,7 @@ pub(crate) const fn may_follow(from: State, to: State) -> bool {
 /// journals the change. The transaction must hold the tenant's lock.
 pub(crate) async fn set_delivery(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     conversation: u64,
     number: u32,
     state: State,

@@ -12,6 +12,8 @@ pub use queue_history::{ImportedInterval, QueueInterval};
 pub(crate) use shifts::expire;
 pub use shifts::{Activity, Shift, ShiftOverlap};
 
+use api_types::TenantName;
+
 use crate::Database;
 
 /// A day in the tenant's time zone, counted from 1970-01-01.
@@ -23,13 +25,13 @@ const ROWS_PER_INSERT: usize = 2_000;
 /// One tenant's planning data.
 pub struct PlanningStore {
     db: Database,
-    tenant: String,
+    tenant: TenantName,
 }
 
 impl Database {
     /// Returns a tenant's planning data.
     #[must_use]
-    pub fn planning(&self, tenant: &str) -> PlanningStore {
-        PlanningStore { db: self.clone(), tenant: tenant.to_owned() }
+    pub fn planning(&self, tenant: TenantName<&str>) -> PlanningStore {
+        PlanningStore { db: self.clone(), tenant: tenant.into_owned() }
     }
 }

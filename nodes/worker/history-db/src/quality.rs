@@ -17,6 +17,7 @@ mod scoring;
 mod search;
 
 use api_types::{
+    TenantName,
     v1::{
         QualityRefusal, QualityResult, QualityTask, QualityUser, journal_total,
         quality_refusal::Cause, quality_result::Reply,
@@ -34,7 +35,7 @@ const SUBMITTED: &str = "submitted";
 /// Who sent a request, for which tenant, and when.
 #[derive(Clone, Copy)]
 struct Context<'a> {
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
     user: &'a QualityUser,
     now_ms: u64,
     /// False on schema version 1, where every evaluation is that of a call.
@@ -65,7 +66,7 @@ impl Database {
 }
 
 async fn run(db: &Database, task: &QualityTask) -> Result<QualityResult, Failure> {
-    let tenant = task.tenant.as_str();
+    let tenant = TenantName::new(&task.tenant);
     let now_ms = task.now_ms;
     let unsupported = || invalid("the worker does not support this request; upgrade the worker");
     let has_channels = db.has_journal_tables().await?;

@@ -23,6 +23,7 @@ mod tests;
 mod totals_reader;
 
 use api_types::{
+    TenantName,
     v1::{Channel, HistoryQueryResult, HistoryQueryTask},
     worker_tasks::history::Request,
 };
@@ -84,6 +85,11 @@ pub(crate) async fn index(
 ) -> Result<(), Error> {
     participants::insert(tx, contacts).await?;
     report_totals::add(tx, channel, contacts, wrap_ups).await
+}
+
+/// Returns the task's tenant.
+fn tenant_of(task: &HistoryQueryTask) -> TenantName<&str> {
+    TenantName::new(&task.tenant)
 }
 
 /// Returns the error for a query that needs schema version 2 before the database has it.

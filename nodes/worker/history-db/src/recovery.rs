@@ -7,9 +7,12 @@ mod report;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use api_types::v1::{
-    JournalEntry, JournalHead, JournalRecovery, JournalReply, JournalTotal,
-    journal_change::Kind as Change, journal_total::Kind as TotalKind, journal_write::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        JournalEntry, JournalHead, JournalRecovery, JournalReply, JournalTotal,
+        journal_change::Kind as Change, journal_total::Kind as TotalKind, journal_write::Kind,
+    },
 };
 use ring::rand::{SecureRandom as _, SystemRandom};
 
@@ -30,7 +33,7 @@ const KEY_BYTES: usize = 32;
 
 /// The state of one recovery.
 struct Recovery<'a> {
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
     client: JournalClient,
     head: JournalHead,
     row: PositionRow,
@@ -44,13 +47,14 @@ impl Database {
     /// Makes transactions check and write the cluster's journal, from schema version 2 on.
     #[must_use]
     pub fn with_journal(mut self, journal: Arc<dyn JournalService>) -> Self {
-        let recover: Recover = |db, tenant| Box::pin(async move { run(&db, &tenant).await });
+        let recover: Recover =
+            |db, tenant| Box::pin(async move { run(&db, tenant.as_ref()).await });
         self.journal = Some((journal, recover));
         self
     }
 }
 
-async fn run(db: &Database, tenant: &str) -> Result<(), Error> {
+async fn run(db: &Database, tenant: TenantName<&str>) -> Result<(), Error> {
     let mut tx = db.begin().await?;
     tx.lock_tenants(&[tenant]).await?;
     db.read_journal(&mut tx, &[tenant]).await?;
@@ -61,7 +65,9 @@ async fn run(db: &Database, tenant: &str) -> Result<(), Error> {
     let has_earlier_data = has_earlier_data(&mut tx, tenant).await?;
     let Some(journal) = tx.journal.as_deref_mut() else { return tx.rollback().await };
     let client = journal.client.clone();
-    let Some(state) = journal.tenants.get_mut(tenant) else { return tx.rollback().await };
+    let Some(state) = journal.tenants.get_mut(&tenant.into_owned()) else {
+        return tx.rollback().await;
+    };
 
     if !state.head.number_key.is_empty() {
         state.row.number_key.clone_from(&state.head.number_key);
@@ -116,7 +122,7 @@ impl Recovery<'_> {
     }
 
     async fn read_after(&self, position: u64) -> Result<JournalReply, Error> {
-        self.client.read(vec![self.tenant.to_owned()], Some(position)).await
+        self.client.read(&[self.tenant], Some(position)).await
     }
 
     async fn apply(&mut self, tx: &mut Transaction, entry: &JournalEntry) -> Result<(), Error> {
@@ -232,7 +238,7 @@ impl Recovery<'_> {
 
             let rewind = self.report.to_rewind(self.row.written_ms);
             tracing::warn!(
-                tenant,
+                tenant = tenant.display_name(),
                 recovered = ?rewind.recovered,
                 lost = ?rewind.lost,
                 suspended = ?rewind.suspension_reasons,
@@ -277,7 +283,7 @@ impl Recovery<'_> {
 }
 
 /// Returns true if the tenant has rows of a kind that the journal protects.
-async fn has_earlier_data(tx: &mut Transaction, tenant: &str) -> Result<bool, Error> {
+async fn has_earlier_data(tx: &mut Transaction, tenant: TenantName<&str>) -> Result<bool, Error> {
     let tables = [
         "stored_campaigns",
         "stored_do_not_call",

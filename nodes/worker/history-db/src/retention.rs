@@ -3,7 +3,7 @@
 //! Each transaction deletes a bounded number of rows, so that ingest never waits long for it. The
 //! audit log belongs to no tenant and is kept.
 
-use api_types::v1::ExpireHistoryTask;
+use api_types::{TenantName, v1::ExpireHistoryTask};
 
 use crate::{
     Database, Error, Transaction, Value, database::transaction::ROWS_PER_STEP, statement::id_list,
@@ -31,10 +31,11 @@ impl Database {
     #[async_macros::boxed]
     pub async fn expire(&self, task: &ExpireHistoryTask) -> Result<bool, Error> {
         let mut total = Progress::default();
-        for (tenant, &before_ms) in &task.before_ms_by_tenant {
+        for (name, &before_ms) in &task.before_ms_by_tenant {
             if total.rows >= ROWS_PER_TASK {
                 return Ok(true);
             }
+            let tenant = TenantName::new(name);
             let mut tx = self.begin_strictly(&[tenant]).await?;
             if tx.is_suspended(tenant) {
                 tx.rollback().await?;
@@ -51,7 +52,7 @@ impl Database {
 
 async fn expire_tenant(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<Progress, Error> {
     let params = [tenant.into(), Value::Time(before_ms)];

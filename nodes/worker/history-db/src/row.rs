@@ -18,6 +18,8 @@
 //!   or the format `OrDefault` accepts NULL.
 //! - A field can be another row, whose columns then belong to the outer one. An optional row is
 //!   `None` if its first column is NULL, as after an outer join.
+//! - A `TenantName` is bound and stored as its display name, which is `main` for the default tenant.
+//!   It suits only a column that always names a tenant, because empty text reads as the default one.
 //! - A statement with one column needs no declaration: `fetch_one::<u64>` reads a count.
 
 #[macro_use]

@@ -32,7 +32,7 @@ use std::collections::BTreeMap;
 
 pub use api_types::sms::{Delivery, InboundPart};
 use api_types::{
-    WebhookEventType,
+    TenantName, WebhookEventType,
     v1::{SmsMessage, WebhookSubscription},
 };
 use serde_json::json;
@@ -52,8 +52,8 @@ use crate::{Database, Error, Transaction, Value, columns, webhook_outbox};
 /// The tenant whose messages an operation concerns.
 #[derive(Debug, Clone)]
 pub struct SmsScope {
-    /// The tenant's name in the database, which is `main` for the default tenant.
-    pub tenant: String,
+    /// The tenant's name.
+    pub tenant: TenantName,
     /// The tenant's webhooks.
     pub webhooks: Vec<WebhookSubscription>,
 }
@@ -91,7 +91,12 @@ sql_row! {
 
 impl<'a> SmsTransaction<'a> {
     async fn begin(db: &Database, scope: &'a SmsScope, now_ms: u64) -> Result<Self, Error> {
-        Ok(Self { tx: db.begin_for(&scope.tenant).await?, scope, now_ms, changed: Vec::new() })
+        Ok(Self {
+            tx: db.begin_for(scope.tenant.as_ref()).await?,
+            scope,
+            now_ms,
+            changed: Vec::new(),
+        })
     }
 
     /// Starts a transaction that only records outcomes. It does not need the journal, which a
@@ -102,12 +107,12 @@ impl<'a> SmsTransaction<'a> {
         now_ms: u64,
     ) -> Result<Self, Error> {
         let mut tx = db.begin().await?;
-        tx.lock_tenants(&[&scope.tenant]).await?;
+        tx.lock_tenants(&[scope.tenant.as_ref()]).await?;
         Ok(Self { tx, scope, now_ms, changed: Vec::new() })
     }
 
     fn tenant(&self) -> Value {
-        self.scope.tenant.as_str().into()
+        self.scope.tenant.as_ref().into()
     }
 
     const fn columns(&self) -> &'static str {
@@ -134,7 +139,7 @@ impl<'a> SmsTransaction<'a> {
         for message in &self.changed {
             *counts.entry(&message.state).or_default() += 1;
         }
-        let tenant = self.scope.tenant.as_str();
+        let tenant = self.scope.tenant.as_ref();
         let rows = counts.into_iter().map(|(state, count)| {
             vec![("tenant", tenant.into()), ("state", state.into()), ("messages", count.into())]
         });

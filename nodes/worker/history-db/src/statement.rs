@@ -1,6 +1,8 @@
 //! Collects the parameters of a statement while its text is put together. Values from users enter
 //! a statement only through these functions.
 
+use api_types::TenantName;
+
 use crate::{
     Database, Dialect, Error, Value, columns,
     row::{self, Decode, NamedValues},
@@ -14,7 +16,7 @@ pub(crate) struct Statement<'a> {
 
 impl<'a> Statement<'a> {
     /// Starts a statement whose parameter `$1` is the tenant.
-    pub(crate) fn new(db: &'a Database, tenant: &str) -> Self {
+    pub(crate) fn new(db: &'a Database, tenant: TenantName<&str>) -> Self {
         Self { db, params: vec![tenant.into()] }
     }
 
@@ -110,7 +112,7 @@ pub(crate) fn key_equals(dialect: Dialect, column: &str, value: &str) -> String 
 
 /// Returns the parameters of the condition `tenant = $1 AND recording_id = $2`, followed by others.
 pub(crate) fn with_key<const N: usize>(
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     others: [Value; N],
 ) -> Vec<Value> {
@@ -119,7 +121,7 @@ pub(crate) fn with_key<const N: usize>(
 
 /// Returns a row to insert, with the columns `tenant` and `recording_id` followed by others.
 pub(crate) fn recording_values<const N: usize>(
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     others: [(&'static str, Value); N],
 ) -> NamedValues {

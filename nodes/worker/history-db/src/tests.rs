@@ -23,15 +23,20 @@ mod standby;
 mod text_contacts;
 mod transcript_search;
 
-use api_types::v1::{
-    AgentRecord, CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, DispositionRecord,
-    Record, SegmentKind, StoreHistoryTask, SurveyAnswer, record::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        AgentRecord, CallDirection, CallOutcome, CallPart, CallRecord, CallSegment,
+        DispositionRecord, Record, SegmentKind, StoreHistoryTask, SurveyAnswer, record::Kind,
+    },
 };
 
 use crate::{Database, Value, value::time_text};
 
 /// 2026-01-31T09:00:00Z.
 const START_MS: u64 = 1_769_850_000_000;
+
+const MAIN: TenantName<&str> = TenantName::DEFAULT;
 
 fn record(tenant: &str, at_ms: u64, kind: Kind) -> Record {
     Record { at_ms, tenant: tenant.into(), kind: Some(kind), ..Record::default() }

@@ -7,7 +7,7 @@ mod ratings;
 
 use std::collections::BTreeSet;
 
-use api_types::v1::Record;
+use api_types::{TenantName, v1::Record};
 
 use crate::{
     Error, Transaction, columns,
@@ -40,7 +40,7 @@ pub(crate) async fn store(tx: &mut Transaction, records: &[Record]) -> Result<()
         let conversations = new_contacts
             .iter()
             .filter_map(|new| Some((new.tenant.clone(), new.text?.conversation)));
-        let conversations: BTreeSet<(String, u64)> = conversations.collect();
+        let conversations: BTreeSet<(TenantName, u64)> = conversations.collect();
         ratings::add(tx, conversations).await?;
     }
     Ok(())
@@ -49,10 +49,10 @@ pub(crate) async fn store(tx: &mut Transaction, records: &[Record]) -> Result<()
 /// Makes a conversation's stored ratings the survey scores of its contacts. It is safe to repeat.
 pub(crate) async fn add_rating(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     conversation: u64,
 ) -> Result<(), Error> {
-    ratings::add(tx, BTreeSet::from([(tenant.to_owned(), conversation)])).await
+    ratings::add(tx, BTreeSet::from([(tenant.into_owned(), conversation)])).await
 }
 
 fn wrap_ups_of(contact: &NewContact<'_>) -> Vec<WrapUp> {

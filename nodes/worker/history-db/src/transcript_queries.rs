@@ -10,6 +10,7 @@ mod transcript_rows;
 pub(crate) mod unmatched_speech;
 
 use api_types::{
+    TenantName,
     v1::{HistoryVisibility, TranscriptQueryResult, TranscriptQueryTask},
     worker_tasks::transcripts::Request,
 };
@@ -75,4 +76,9 @@ fn is_in_period(statement: &mut Statement<'_>, task: &TranscriptQueryTask, colum
         0 => from,
         until_ms => format!("{from} AND {column} < {}", statement.bind(Value::Time(until_ms))),
     }
+}
+
+/// Returns the task's tenant.
+fn tenant_of(task: &TranscriptQueryTask) -> TenantName<&str> {
+    TenantName::new(&task.tenant)
 }

@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, time::SystemTime};
 
+use api_types::TenantName;
 use jiff::{Timestamp, fmt::temporal::DateTimePrinter};
 use ring::rand::{SecureRandom as _, SystemRandom};
 
@@ -67,6 +68,25 @@ impl From<&str> for Value {
 impl From<String> for Value {
     fn from(value: String) -> Self {
         Self::Text(value)
+    }
+}
+
+/// The database stores a tenant's display name, which is `main` for the default tenant.
+impl From<TenantName<&str>> for Value {
+    fn from(tenant: TenantName<&str>) -> Self {
+        tenant.display_name().into()
+    }
+}
+
+impl From<&TenantName> for Value {
+    fn from(tenant: &TenantName) -> Self {
+        tenant.as_ref().into()
+    }
+}
+
+impl From<TenantName> for Value {
+    fn from(tenant: TenantName) -> Self {
+        tenant.as_ref().into()
     }
 }
 

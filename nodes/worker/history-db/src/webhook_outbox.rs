@@ -73,11 +73,10 @@ pub(crate) async fn enqueue(
 }
 
 /// Queues an event that no record causes, such as `recording.ready`, for the webhooks of a tenant.
-/// The tenant is named as in the database.
 pub(crate) async fn enqueue_worker_event(
     transaction: &mut Transaction,
     webhooks: &[WebhookSubscription],
-    tenant: &str,
+    tenant: TenantName<&str>,
     call_id: &str,
     (event_type, data): (WebhookEventType, serde_json::Value),
     now_ms: u64,
@@ -90,14 +89,14 @@ pub(crate) async fn enqueue_worker_event(
 pub(crate) async fn enqueue_worker_events(
     transaction: &mut Transaction,
     webhooks: &[WebhookSubscription],
-    tenant: &str,
+    tenant: TenantName<&str>,
     events: Vec<WorkerEvent>,
 ) -> Result<(), Error> {
     for webhook in in_lock_order(webhooks) {
         let mut subscribed = Vec::new();
         for event in &events {
             let WorkerEvent { event_type, subject, at_ms, data } = event;
-            if TenantName::new(&webhook.tenant).display_name() == tenant
+            if TenantName::new(&webhook.tenant) == tenant
                 && webhook.events.iter().any(|name| name == event_type.name())
                 && queue_filter::accepts_event(transaction, webhook, event).await?
             {
@@ -118,6 +117,7 @@ pub(crate) async fn enqueue_worker_events(
 }
 
 /// Sorts webhooks in the order in which all transactions lock them, which prevents deadlocks.
+/// Workers of every release must agree on it, so it is the order of the stored names.
 fn in_lock_order(webhooks: &[WebhookSubscription]) -> Vec<&WebhookSubscription> {
     let mut sorted: Vec<_> = webhooks.iter().collect();
     sorted.sort_by_key(|webhook| {
@@ -132,10 +132,12 @@ async fn enqueue_at(
     now_ms: u64,
 ) -> Result<(), Error> {
     for webhook in in_lock_order(&task.subscriptions) {
+        let tenant = TenantName::new(&webhook.tenant);
         let records = task
             .records
             .iter()
-            .filter(|record| record.tenant == webhook.tenant && record.at_ms >= webhook.created_ms)
+            .filter(|record| TenantName::new(&record.tenant) == tenant)
+            .filter(|record| record.at_ms >= webhook.created_ms)
             .filter(|record| queue_filter::accepts_record(webhook, record));
         let events: Vec<_> = records.filter_map(|it| Event::of(it, &webhook.events)).collect();
         if !events.is_empty() {

@@ -6,6 +6,7 @@ mod inputs;
 mod shifts;
 
 use api_types::{
+    TenantName,
     v1::{Document, HistoryPagePosition, PlanningResult, PlanningTask, planning_result::Reply},
     worker_tasks::planning::Request,
 };
@@ -72,7 +73,7 @@ async fn dispatch(db: &Database, task: PlanningTask) -> Result<PlanningResult, F
         return Err(Failure::Refused(why.into()));
     }
     let cx = Context {
-        store: db.planning(&task.tenant),
+        store: db.planning(TenantName::new(&task.tenant)),
         calendar: Calendar::new(&task.time_zone, task.now_ms),
         documents: task.documents,
         visible_queues: task.visible_queues,

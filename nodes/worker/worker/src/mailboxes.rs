@@ -18,6 +18,7 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use fair_share::{FairSemaphore, Limits};
 use history_db::conversations::MessageStore;
 use proto::v1::{
@@ -44,7 +45,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(120);
 const LARGE_EMAILS: Limits = Limits::new(2, 2);
 
 /// The tenant, the inbox and the server of a session.
-type SessionKey = (String, String, MailProtocol);
+type SessionKey = (TenantName, String, MailProtocol);
 
 /// Runs the mailbox tasks of one worker.
 pub(crate) struct Mailboxes {
@@ -85,6 +86,7 @@ enum Client {
 struct Mailbox<'a> {
     shared: &'a Mailboxes,
     store: &'a MessageStore,
+    tenant: TenantName<&'a str>,
     operation: MailboxOperation,
     settings: EmailSettings,
     context: OutboundRequestContext,
@@ -119,7 +121,8 @@ impl Mailboxes {
     ) -> Result<MailboxResult, TaskFailure> {
         let (mut operation, context) =
             (task.operation.unwrap_or_default(), task.context.unwrap_or_default());
-        let key = (operation.tenant.clone(), operation.inbox.clone(), operation.protocol());
+        let tenant = TenantName::new(&operation.tenant).into_owned();
+        let key = (tenant.clone(), operation.inbox.clone(), operation.protocol());
         let settings = SessionSettings {
             email: operation.settings.take().unwrap_or_default(),
             created_ms: operation.created_ms,
@@ -133,6 +136,7 @@ impl Mailboxes {
         let mut mailbox = Mailbox {
             shared: self,
             store,
+            tenant: tenant.as_ref(),
             result: MailboxResult { protocol: operation.protocol, ..MailboxResult::default() },
             operation,
             settings: settings.email.clone(),

@@ -110,7 +110,7 @@ impl RecordingArchive {
 
         let context = Arc::new(TaskContext::new(Arc::clone(&self.resources), task));
         let database = &self.resources.database;
-        let tenant = context.task.tenant.as_str();
+        let tenant = context.tenant();
         let visibility = context.task.visibility.as_ref();
 
         let result = match Request::from(operation) {
@@ -188,7 +188,8 @@ impl RecordingArchive {
             // Background work.
             Request::ListDue(_, responder) => {
                 let due = database.due_recording_jobs(context.now_ms()).await?;
-                responder.reply((due.tenants, due.backlog, due.backlog_since_ms))
+                let tenants = due.tenants.iter().map(|tenant| tenant.display_name().to_owned());
+                responder.reply((tenants.collect(), due.backlog, due.backlog_since_ms))
             }
             Request::Process(_, responder) => responder.reply(self.jobs.process(&context).await?),
             Request::Expire(rules, responder) => responder.reply(expire(&context, &rules).await?),
@@ -253,11 +254,12 @@ async fn expire(
     rules: &RecordingExpiry,
 ) -> Result<RecordingProgress, RecordingError> {
     let (task, Resources { database, store, .. }) = (&context.task, &*context.resources);
-    let mut progress = database.expire_recordings(&task.tenant, rules, context.now_ms()).await?;
+    let mut progress =
+        database.expire_recordings(context.tenant(), rules, context.now_ms()).await?;
     if !progress.has_more {
         match store.list_chunk_folders(task.tenant_number).await {
             Ok(folders) => {
-                database.queue_stray_chunks(&task.tenant, &folders.recordings).await?;
+                database.queue_stray_chunks(context.tenant(), &folders.recordings).await?;
                 if folders.has_shared_objects {
                     shared_object_deletion::queue(context).await?;
                 }

@@ -67,7 +67,7 @@ impl SmsRunner {
         task: SmsTask,
     ) -> Result<SmsResult, TaskFailure> {
         let operation = task.operation.unwrap_or_default();
-        let tenant = TenantName::new(&operation.tenant).display_name().to_owned();
+        let tenant = TenantName::new(&operation.tenant).into_owned();
         let scope = SmsScope { tenant, webhooks: operation.subscriptions };
         let receiver = Receiver {
             database: database.clone(),
@@ -164,7 +164,7 @@ impl SmsRunner {
                 context: context.clone(),
             };
             let sending = session::run(config, session, self.is_stopping.subscribe());
-            running.spawn(fair_share::on_behalf_of(&scope.tenant, sending));
+            running.spawn(fair_share::on_behalf_of(scope.tenant.display_name(), sending));
         }
         Ok(status)
     }

@@ -16,6 +16,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use api_types::TenantName;
 use audio::SAMPLE_RATE_HZ;
 use history_db::{Database, transcripts::TranscriptSource};
 use proto::v1::{
@@ -162,8 +163,8 @@ async fn transcribe_recordings(
     archive: Option<&RecordingArchive>,
 ) -> Result<TranscriptionResult, history_db::Error> {
     let (JobRunner { task, database, .. }, mut result) = (runner, TranscriptionResult::default());
-    while let Some(job) = database.claim_recording_transcript(&task.tenant, runner.now_ms()).await?
-    {
+    let tenant = TenantName::new(&task.tenant);
+    while let Some(job) = database.claim_recording_transcript(tenant, runner.now_ms()).await? {
         let outcome = Box::pin(runner.transcribe_recording(&job, archive)).await;
         if runner.record(&job, outcome, &mut result).await? == ControlFlow::Break(()) {
             break;
@@ -181,7 +182,8 @@ async fn transcribe_voicemail(
     voicemail: &VoicemailAudio,
 ) -> Result<TranscriptionResult, history_db::Error> {
     let (JobRunner { task, database, .. }, mut result) = (runner, TranscriptionResult::default());
-    match database.claim_voicemail_transcript(&task.tenant, voicemail.id, runner.now_ms()).await? {
+    let tenant = TenantName::new(&task.tenant);
+    match database.claim_voicemail_transcript(tenant, voicemail.id, runner.now_ms()).await? {
         Some(job) if voicemail.is_deleted => database.discard_transcript(&job).await?,
         Some(job) => {
             let outcome = Box::pin(runner.transcribe_voicemail(&job, &voicemail.audio)).await;
@@ -196,6 +198,7 @@ async fn discard(
     runner: &JobRunner<'_>,
     source: TranscriptSource,
 ) -> Result<TranscriptionResult, history_db::Error> {
-    let has_more = runner.database.discard_pending_transcripts(&runner.task.tenant, source).await?;
+    let tenant = TenantName::new(&runner.task.tenant);
+    let has_more = runner.database.discard_pending_transcripts(tenant, source).await?;
     Ok(TranscriptionResult { has_more, ..TranscriptionResult::default() })
 }

@@ -9,6 +9,7 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
+use proto::TenantName;
 use tokio::{
     task::JoinSet,
     time::{interval, sleep, timeout},
@@ -107,7 +108,7 @@ impl Abuse {
 
                 // A worker that changes several rows locks the tenant too, so the two cannot deadlock.
                 let mut transaction = tenants.database.begin().await?;
-                transaction.lock_tenants(&["busy"]).await?;
+                transaction.lock_tenants(&[TenantName::new("busy")]).await?;
                 let sql = "DELETE FROM recording_jobs WHERE tenant = 'busy'";
                 transaction.execute(sql, &[]).await?;
                 transaction.commit().await?;

@@ -2,9 +2,12 @@
 
 use std::time::Instant;
 
-use api_types::v1::{
-    HistoryVisibility, Record, RecordingExpiry, RecordingRecord, RecordingSearch, StoreHistoryTask,
-    record::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        HistoryVisibility, Record, RecordingExpiry, RecordingRecord, RecordingSearch,
+        StoreHistoryTask, record::Kind,
+    },
 };
 use history_db::{Database, Dialect};
 
@@ -36,7 +39,10 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> (u64, Vec<Timing>
         let (mut times, mut rows) = (Vec::new(), 0);
         for (_, search, visibility) in runs.iter().map(|run| &run[index]) {
             let started = Instant::now();
-            let page = db.search_recordings("main", visibility.as_ref(), search).await.unwrap();
+            let page = db
+                .search_recordings(TenantName::DEFAULT, visibility.as_ref(), search)
+                .await
+                .unwrap();
             times.push(started.elapsed());
             rows = rows.max(page.recordings.len());
         }
@@ -44,7 +50,7 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> (u64, Vec<Timing>
     }
     let rules = RecordingExpiry { default_days: 365, ..RecordingExpiry::default() };
     let started = Instant::now();
-    db.expire_recordings("main", &rules, LAST_DAY_MS).await.unwrap();
+    db.expire_recordings(TenantName::DEFAULT, &rules, LAST_DAY_MS).await.unwrap();
     timings.push(Timing::new("recordings, none expired", vec![started.elapsed()], 0));
     (count, timings)
 }

@@ -5,10 +5,14 @@
 
 use std::time::Instant;
 
-use api_types::v1::{
-    GetCategoryReportRequest, HistoryPagePosition, HistoryVisibility, Record, RecordingRecord,
-    SearchTranscriptsRequest, StoreHistoryTask, Transcript, TranscriptQueryTask, TranscriptSegment,
-    record::Kind, transcript_query_result::Reply, transcript_query_task::Query,
+use api_types::{
+    TenantName,
+    v1::{
+        GetCategoryReportRequest, HistoryPagePosition, HistoryVisibility, Record, RecordingRecord,
+        SearchTranscriptsRequest, StoreHistoryTask, Transcript, TranscriptQueryTask,
+        TranscriptSegment, record::Kind, transcript_query_result::Reply,
+        transcript_query_task::Query,
+    },
 };
 use history_db::{Database, Dialect, testing::TestDatabase};
 
@@ -86,7 +90,9 @@ async fn store_originals(db: &Database) {
     for sql in QUEUE_JOBS {
         execute(db, sql, &[]).await;
     }
-    while let Some(job) = db.claim_recording_transcript("main", LATER_MS).await.unwrap() {
+    while let Some(job) =
+        db.claim_recording_transcript(TenantName::DEFAULT, LATER_MS).await.unwrap()
+    {
         let transcript = transcript(job.source_id >> 16);
         assert!(db.publish_transcript(&job, &transcript, &[], LATER_MS).await.unwrap());
     }

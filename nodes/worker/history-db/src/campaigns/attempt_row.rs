@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api_types::v1::AttemptOutcome;
+use api_types::{TenantName, v1::AttemptOutcome};
 
 use super::contact_row::{ContactKey, key_params};
 use crate::{
@@ -91,7 +91,7 @@ column_type! {
 impl Attempt {
     pub(super) async fn load(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         ids: &BTreeSet<u64>,
     ) -> Result<Vec<Self>, Error> {
         let keys = ids.iter().map(|id| vec![tenant.into(), columns::call_id(*id).into()]).collect();
@@ -113,7 +113,7 @@ impl Attempt {
     /// except those that were not dialled. Its index belongs to schema version 2.
     pub(super) async fn load_for_numbers(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         numbers: &BTreeSet<String>,
         since_ms: u64,
     ) -> Result<Vec<Self>, Error> {
@@ -130,7 +130,7 @@ impl Attempt {
     /// Loads the attempts in these stages that started at or before a time.
     pub(super) async fn load_unfinished(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         stages: &[Stage],
         until_ms: u64,
     ) -> Result<Vec<Self>, Error> {
@@ -151,7 +151,7 @@ impl Attempt {
     /// Inserts or updates attempts.
     pub(super) async fn save(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         attempts: &[&Self],
     ) -> Result<(), Error> {
         let rows = attempts.iter().map(|attempt| attempt.to_row(tenant)).collect();
@@ -172,7 +172,7 @@ impl Attempt {
         tx.fetch_each(&sql, keys).await
     }
 
-    fn to_row(&self, tenant: &str) -> NamedValues {
+    fn to_row(&self, tenant: TenantName<&str>) -> NamedValues {
         let talk_ms = match self.answered_ms {
             0 => 0,
             answered_ms => self.ended_ms.saturating_sub(answered_ms),

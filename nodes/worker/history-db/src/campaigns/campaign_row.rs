@@ -1,6 +1,9 @@
 //! A campaign's row, which holds its state and a copy of its settings.
 
-use api_types::v1::{Campaign, CampaignTask, Centre};
+use api_types::{
+    TenantName,
+    v1::{Campaign, CampaignTask, Centre},
+};
 
 use super::MINUTE_MS;
 use crate::{Error, Transaction, row};
@@ -63,7 +66,10 @@ column_type! {
 }
 
 impl CampaignRow {
-    pub(super) async fn load_all(tx: &mut Transaction, tenant: &str) -> Result<Vec<Self>, Error> {
+    pub(super) async fn load_all(
+        tx: &mut Transaction,
+        tenant: TenantName<&str>,
+    ) -> Result<Vec<Self>, Error> {
         let sql = "SELECT @columns FROM stored_campaigns WHERE tenant = $1";
         tx.fetch_all(sql, &[tenant.into()]).await
     }
@@ -71,7 +77,7 @@ impl CampaignRow {
     /// Creates the row of a stopped campaign without settings.
     pub(super) async fn create(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         name: &str,
     ) -> Result<Self, Error> {
         let sql = "INSERT INTO stored_campaigns (tenant, campaign, state)

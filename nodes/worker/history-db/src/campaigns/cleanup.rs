@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use api_types::{
+    TenantName,
     erasure::PersonNumber,
     v1::{JournalContact, JournalErasure, NumberSearch, journal_change},
 };
@@ -45,7 +46,7 @@ sql_row! {
 /// number. Pending contacts are kept unless their campaign was deleted before that time.
 pub(crate) async fn expire(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<u64, Error> {
     let params = [tenant.into(), Value::Time(before_ms)];
@@ -97,7 +98,7 @@ async fn expire_campaign(tx: &mut Transaction, campaign: i64) -> Result<u64, Err
 /// Returns the number of contacts that [`erase_contacts`] would erase.
 pub(crate) async fn count_contacts(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     search: &NumberSearch,
 ) -> Result<u64, Error> {
     let found = find(db, tenant, search).await?;
@@ -108,7 +109,7 @@ pub(crate) async fn count_contacts(
 /// Deletes a person's contacts, and keeps their attempts as anonymous rows for the reports.
 pub(crate) async fn erase_contacts(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     search: &NumberSearch,
 ) -> Result<(), Error> {
     let found = find(db, tenant, search).await?;
@@ -144,7 +145,7 @@ pub(crate) async fn erase_contacts(
 /// Deletes a contact, and makes its attempts anonymous.
 pub(super) async fn erase_contact(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     key: ContactKey,
 ) -> Result<(), Error> {
     let sql = "UPDATE stored_campaign_attempts SET number = NULL, answers = NULL
@@ -161,7 +162,11 @@ pub(super) async fn erase_mention(tx: &mut Transaction, key: ContactKey) -> Resu
     tx.execute(sql, &[key.0.into(), key.1.into()]).await.map(drop)
 }
 
-async fn find(db: &Database, tenant: &str, search: &NumberSearch) -> Result<Matches, Error> {
+async fn find(
+    db: &Database,
+    tenant: TenantName<&str>,
+    search: &NumberSearch,
+) -> Result<Matches, Error> {
     let (person, mut found) = (PersonNumber::new(search), Matches::default());
     let pattern: String = person.suffix().chars().flat_map(|digit| ['%', digit]).collect();
     let sql = "SELECT @columns FROM stored_campaigns WHERE tenant = $1";

@@ -6,10 +6,13 @@
 
 use std::collections::BTreeSet;
 
-use api_types::v1::{
-    CampaignContactInfo, CampaignTask, ContactImportRow, JournalContact, JournalContactRemoval,
-    RemoveCampaignContactRequest, UpdateCampaignContactRequest, campaign_refusal::Cause,
-    journal_change, journal_total,
+use api_types::{
+    TenantName,
+    v1::{
+        CampaignContactInfo, CampaignTask, ContactImportRow, JournalContact, JournalContactRemoval,
+        RemoveCampaignContactRequest, UpdateCampaignContactRequest, campaign_refusal::Cause,
+        journal_change, journal_total,
+    },
 };
 
 use super::{
@@ -52,7 +55,7 @@ pub(super) async fn remove(
 /// Removes a contact again after a rewind.
 pub(crate) async fn replay_contact_removal(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     removal: &JournalContactRemoval,
     at_ms: u64,
 ) -> Result<(), Error> {
@@ -220,7 +223,7 @@ fn with_zones_of_new_numbers(old: &Contact, numbers: &[String]) -> String {
 /// Refuses numbers that an import would refuse, and a change that would evade an opt-out.
 async fn check_numbers(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     old: &Contact,
     new: &Contact,
 ) -> Result<(), Failure> {
@@ -257,7 +260,7 @@ async fn check_zones(tx: &mut Transaction, contact: &Contact) -> Result<(), Fail
 /// text messages out of the outbox.
 async fn withdraw_attempts(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     key: ContactKey,
     kept: &[String],
     now_ms: u64,
@@ -279,7 +282,7 @@ async fn withdraw_attempts(
 
 fn record_removal(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     campaign: &str,
     old: &Contact,
     is_edit: bool,

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
+
 use crate::{
     Error, Transaction, Value,
     columns::{self, number_key},
@@ -112,7 +114,7 @@ impl Contact {
     /// Inserts new contacts, and indexes their numbers and time zones.
     pub(super) async fn insert(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         contacts: &[Self],
     ) -> Result<(), Error> {
         let mut numbers = Vec::new();
@@ -138,7 +140,7 @@ impl Contact {
     /// Writes the changes to contacts that this transaction has loaded.
     pub(super) async fn update(
         tx: &mut Transaction,
-        tenant: &str,
+        tenant: TenantName<&str>,
         contacts: &[&Self],
     ) -> Result<(), Error> {
         let rows = contacts.iter().map(|contact| contact.to_row(tenant)).collect();
@@ -200,7 +202,7 @@ impl Contact {
         serde_json::from_str(&self.data).unwrap_or_default()
     }
 
-    fn to_row(&self, tenant: &str) -> NamedValues {
+    fn to_row(&self, tenant: TenantName<&str>) -> NamedValues {
         let due_list = match self.callback_agent.as_str() {
             _ if self.state != ContactState::Pending => None,
             "" => Some(zones_list(&self.zones)),

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{
-    AddDoNotCallRequest, CampaignTask, DoNotCallEntry, DoNotCallList, ListDoNotCallRequest,
-    ListImportResult, RemoveRegistryNumbersReply, RemoveRegistryNumbersRequest,
-    campaign_refusal::Cause,
+use api_types::{
+    TenantName,
+    v1::{
+        AddDoNotCallRequest, CampaignTask, DoNotCallEntry, DoNotCallList, ListDoNotCallRequest,
+        ListImportResult, RemoveRegistryNumbersReply, RemoveRegistryNumbersRequest,
+        campaign_refusal::Cause,
+    },
 };
 
 use super::{
@@ -134,7 +137,7 @@ pub(super) async fn remove(
 /// Returns an entry for a number that is listed only by its hash.
 async fn hashed_entry(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: String,
 ) -> Result<Option<DoNotCallEntry>, Failure> {
     let mut tx = db.begin_for(tenant).await?;

@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{
-    AttemptOutcome, AttemptStage, CampaignAttemptRecord, DoNotCallEntry, DoNotCallRecord, Record,
-    StoreHistoryTask, record::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        AttemptOutcome, AttemptStage, CampaignAttemptRecord, DoNotCallEntry, DoNotCallRecord,
+        Record, StoreHistoryTask, record::Kind,
+    },
 };
 
 use super::{
@@ -23,7 +26,7 @@ use crate::{
 pub(crate) async fn tenants_affected_by_gap(
     db: &Database,
     task: &StoreHistoryTask,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<TenantName>, Error> {
     if !task.follows_gap {
         return Ok(Vec::new());
     }
@@ -34,23 +37,26 @@ pub(crate) async fn tenants_affected_by_gap(
 pub(crate) async fn store(
     tx: &mut Transaction,
     task: &StoreHistoryTask,
-    gap_tenants: &[String],
+    gap_tenants: &[TenantName],
     new_calls: &[NewContact<'_>],
 ) -> Result<(), Error> {
-    let mut by_tenant: BTreeMap<String, Vec<&Record>> =
+    let mut by_tenant: BTreeMap<TenantName, Vec<&Record>> =
         gap_tenants.iter().map(|tenant| (tenant.clone(), Vec::new())).collect();
     for record in task.records.iter().filter(|record| !record.imported && is_relevant(record)) {
         by_tenant.entry(columns::tenant(record)).or_default().push(record);
     }
-    let keys = by_tenant.keys().map(|tenant| vec![tenant.as_str().into()]).collect();
+    let keys = by_tenant.keys().map(|tenant| vec![tenant.into()]).collect();
     let sql = "SELECT tenant FROM stored_campaigns WHERE tenant = $1 LIMIT 1";
-    let with_campaigns: Vec<String> = tx.fetch_each(sql, keys).await?;
+    let with_campaigns: Vec<TenantName> = tx.fetch_each(sql, keys).await?;
     let shard = shard_key(&task.cluster, task.shard);
     for (tenant, records) in &by_tenant {
+        let has_campaigns = with_campaigns.contains(tenant);
+        let tenant = tenant.as_ref();
+
         // An IVR flow can add a number even if the tenant has no campaign.
         let opt_outs: Vec<DoNotCallEntry> = records.iter().filter_map(|it| opt_out(it)).collect();
         do_not_call::add(tx, tenant, &opt_outs).await?;
-        if !with_campaigns.contains(tenant) {
+        if !has_campaigns {
             continue;
         }
         let mut set = WorkingSet::load(tx, tenant).await?;

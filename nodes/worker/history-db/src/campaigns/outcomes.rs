@@ -223,7 +223,8 @@ impl WorkingSet<'_> {
             return is_isolated;
         };
         let reason = format!("{problem}, then start the campaign again");
-        tracing::warn!(tenant = self.tenant, campaign = campaign.name, reason, "paused a campaign");
+        let tenant = self.tenant.display_name();
+        tracing::warn!(tenant, campaign = campaign.name, reason, "paused a campaign");
         self.set_state(id, CampaignState::Paused, &reason, attempt.ended_ms);
         false
     }

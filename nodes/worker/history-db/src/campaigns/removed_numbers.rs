@@ -1,6 +1,8 @@
 //! Erases the attempts to numbers that were removed from their campaign. These attempts stay in the
 //! reports, but an erasure cannot find them through a contact.
 
+use api_types::TenantName;
+
 use crate::{Error, Transaction, erased_calls::request_vacuum, webhook_outbox};
 
 /// Selects the ID and the number of such attempts, given a tenant and a pattern for the number.
@@ -20,7 +22,7 @@ sql_row! {
 /// Makes the attempts in these rows of [`SELECT_ATTEMPTS`] anonymous.
 pub(super) async fn erase_attempts(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     attempts: &[RemovedAttempt],
 ) -> Result<(), Error> {
     if attempts.is_empty() {

@@ -6,9 +6,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{
-    AttemptOutcome, CampaignAttemptRecord, JournalCampaignState, JournalContact, JournalSms,
-    Record, record::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        AttemptOutcome, CampaignAttemptRecord, JournalCampaignState, JournalContact, JournalSms,
+        Record, record::Kind,
+    },
 };
 
 use super::{
@@ -38,7 +41,7 @@ const PAGE_ROWS: usize = 20_000;
 /// Sets a campaign's state again, and creates its row if the database has lost that too.
 pub(crate) async fn replay_state(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     change: &JournalCampaignState,
 ) -> Result<(), Error> {
     let campaigns = CampaignRow::load_all(tx, tenant).await?;
@@ -63,7 +66,7 @@ pub(crate) async fn replay_state(
 /// Gives each contact whose text message was submitted an attempt with an unknown outcome.
 pub(crate) async fn replay_submissions(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     messages: &[JournalSms],
     at_ms: u64,
 ) -> Result<(), Error> {
@@ -182,7 +185,7 @@ fn known_contact(
 /// Erases the names and the data of contacts again.
 pub(crate) async fn erase_mentions(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     mentions: &[JournalContact],
 ) -> Result<(), Error> {
     if mentions.is_empty() {
@@ -200,7 +203,7 @@ pub(crate) async fn erase_mentions(
 /// Erases the contacts that have a number with one of these keyed hashes. It reads all numbers once.
 pub(crate) async fn erase_contacts_by_hash(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     hashes: &BTreeSet<Vec<u8>>,
 ) -> Result<(), Error> {
     let Some(hasher) = tx.number_hasher(tenant).filter(|_| !hashes.is_empty()) else {

@@ -29,7 +29,8 @@ pub(super) async fn apply(
         it.state != CampaignState::Stopped && !it.document.return_abandoned.is_empty()
     });
     for campaign in &campaigns {
-        let own = new_calls.iter().filter(|new| new.tenant == set.tenant).map(|new| new.call);
+        let own =
+            new_calls.iter().filter(|new| new.tenant.as_ref() == set.tenant).map(|new| new.call);
         let mut calls: Vec<&CallRecord> = own.filter(|call| concerns(campaign, call)).collect();
         calls.sort_by_key(|call| call.ended_ms);
         let numbers: Vec<&str> = calls.iter().map(|call| call.caller_normal.as_str()).collect();

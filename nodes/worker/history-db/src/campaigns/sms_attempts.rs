@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api_types::{sms::RecipientError, v1::AttemptOutcome};
+use api_types::{TenantName, sms::RecipientError, v1::AttemptOutcome};
 
 use super::{
     MINUTE_MS,
@@ -72,7 +72,7 @@ pub(super) async fn queue(
             variables.entry("name".to_owned()).or_insert(contact.name);
         }
         messages.push(NewSms {
-            tenant: set.tenant.to_owned(),
+            tenant: set.tenant.into_owned(),
             number: attempt.number,
             template: document.sms_template.clone(),
             provider: document.sms_provider.clone(),
@@ -159,7 +159,7 @@ pub(super) async fn withdraw_outdated(
 /// Takes a campaign's unsent messages out of the outbox.
 pub(super) async fn withdraw(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     campaign: &str,
     now_ms: u64,
 ) -> Result<(), Error> {
@@ -171,7 +171,7 @@ pub(super) async fn withdraw(
 /// their contacts return to the list.
 async fn withdraw_by(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     (column, value): (&str, &str),
     error: &str,
     now_ms: u64,

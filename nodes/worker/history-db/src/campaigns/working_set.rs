@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
-    WebhookEventType,
+    TenantName, WebhookEventType,
     v1::{
         Campaign, CampaignHolidays, CampaignTask, DateHours, DoNotCallEntry, JournalCampaignState,
         WebhookSubscription, journal_change,
@@ -47,7 +47,7 @@ impl<K: Ord + Copy, V: Clone + PartialEq> Rows<K, V> {
 }
 
 pub(super) struct WorkingSet<'a> {
-    pub(super) tenant: &'a str,
+    pub(super) tenant: TenantName<&'a str>,
     /// All of the tenant's campaigns.
     pub(super) campaigns: Rows<i64, CampaignRow>,
     pub(super) contacts: Rows<ContactKey, Contact>,
@@ -61,7 +61,10 @@ pub(super) struct WorkingSet<'a> {
 
 impl<'a> WorkingSet<'a> {
     /// Loads the campaigns of a tenant whose lock the transaction holds.
-    pub(super) async fn load(tx: &mut Transaction, tenant: &'a str) -> Result<Self, Error> {
+    pub(super) async fn load(
+        tx: &mut Transaction,
+        tenant: TenantName<&'a str>,
+    ) -> Result<Self, Error> {
         let mut campaigns = Rows::new();
         for campaign in CampaignRow::load_all(tx, tenant).await? {
             campaigns.add_stored(campaign.id, campaign);

@@ -6,8 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{
-    CallPart, CallRecord, Record, RecordingRecord, RecordingSpanKind, record::Kind,
+use api_types::{
+    TenantName,
+    v1::{CallPart, CallRecord, Record, RecordingRecord, RecordingSpanKind, record::Kind},
 };
 
 use super::handling_agents::agent_parts;
@@ -19,7 +20,7 @@ use crate::{
 
 sql_row! {
     struct TeamRow {
-        tenant: String,
+        tenant: TenantName,
         agent: String,
         asked_ms: u64 as Time = "$3",
         team: String as OrDefault,
@@ -27,14 +28,14 @@ sql_row! {
 }
 
 /// The tenant, the agent and a time.
-type StateKey = (String, String, u64);
+type StateKey = (TenantName, String, u64);
 
 /// The teams of the agents in one batch of records.
 #[derive(Default)]
 pub(crate) struct AgentTeams<'a> {
     from_states: BTreeMap<StateKey, String>,
     /// The batch's CDRs by tenant, call ID and start.
-    calls: BTreeMap<(String, u64, u64), &'a CallRecord>,
+    calls: BTreeMap<(TenantName, u64, u64), &'a CallRecord>,
 }
 
 impl<'a> AgentTeams<'a> {
@@ -46,10 +47,10 @@ impl<'a> AgentTeams<'a> {
             let Some(Kind::Call(call)) = &record.kind else { continue };
             let tenant = columns::tenant(record);
             if !call.made_by.is_empty() {
-                keys.insert(state_key(&tenant, &call.made_by, call.offered_ms));
+                keys.insert(state_key(tenant.as_ref(), &call.made_by, call.offered_ms));
             }
             for part in agent_parts(call).into_iter().filter(|part| part.team.is_empty()) {
-                keys.insert(state_key(&tenant, &part.agent, part.from_ms));
+                keys.insert(state_key(tenant.as_ref(), &part.agent, part.from_ms));
             }
             teams.calls.insert((tenant, call.call, call.offered_ms), call);
         }
@@ -57,8 +58,8 @@ impl<'a> AgentTeams<'a> {
             let Some(Kind::Recording(recording)) = &record.kind else { continue };
             let tenant = columns::tenant(record);
             for agent in &recording.agents {
-                if teams.in_cdr(&tenant, recording, agent).is_none() {
-                    keys.insert(state_key(&tenant, agent, joined_at_ms(recording, agent)));
+                if teams.in_cdr(tenant.as_ref(), recording, agent).is_none() {
+                    keys.insert(state_key(tenant.as_ref(), agent, joined_at_ms(recording, agent)));
                 }
             }
         }
@@ -79,7 +80,11 @@ impl<'a> AgentTeams<'a> {
     }
 
     /// Returns the team of the call's [last agent](super::handling_agents::last_agent).
-    pub(super) fn of_last_agent(&'a self, tenant: &str, call: &'a CallRecord) -> &'a str {
+    pub(super) fn of_last_agent(
+        &'a self,
+        tenant: TenantName<&str>,
+        call: &'a CallRecord,
+    ) -> &'a str {
         match agent_parts(call).pop() {
             Some(part) => self.of_part(tenant, part),
             None => self.at(tenant, &call.made_by, call.offered_ms).unwrap_or(&call.team),
@@ -87,7 +92,11 @@ impl<'a> AgentTeams<'a> {
     }
 
     /// Returns the teams of a call's agents, except the team of the last agent.
-    pub(super) fn of_earlier_agents(&self, tenant: &str, call: &CallRecord) -> BTreeSet<String> {
+    pub(super) fn of_earlier_agents(
+        &self,
+        tenant: TenantName<&str>,
+        call: &CallRecord,
+    ) -> BTreeSet<String> {
         let last = self.of_last_agent(tenant, call);
         let talked = agent_parts(call).into_iter().map(|part| self.of_part(tenant, part));
         let placed = self.at(tenant, &call.made_by, call.offered_ms);
@@ -98,7 +107,7 @@ impl<'a> AgentTeams<'a> {
     /// Returns the teams of a recording's agents.
     pub(crate) fn of_recording(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         recording: &RecordingRecord,
     ) -> BTreeSet<String> {
         let team = |agent: &String| {
@@ -109,7 +118,7 @@ impl<'a> AgentTeams<'a> {
         all.filter(|team| !team.is_empty()).map(stored_name).collect()
     }
 
-    fn of_part(&'a self, tenant: &str, part: &'a CallPart) -> &'a str {
+    fn of_part(&'a self, tenant: TenantName<&str>, part: &'a CallPart) -> &'a str {
         match part.team.as_str() {
             "" => self.at(tenant, &part.agent, part.from_ms).unwrap_or_default(),
             team => team,
@@ -118,20 +127,25 @@ impl<'a> AgentTeams<'a> {
 
     /// Returns the team that the CDR of a recording's call names for an agent. It is preferred to
     /// the agent's state, which does not change when an agent takes a second call.
-    fn in_cdr(&self, tenant: &str, recording: &RecordingRecord, agent: &str) -> Option<&'a str> {
-        let key = (tenant.to_owned(), recording.call, recording.call_started_at_ms);
+    fn in_cdr(
+        &self,
+        tenant: TenantName<&str>,
+        recording: &RecordingRecord,
+        agent: &str,
+    ) -> Option<&'a str> {
+        let key = (tenant.into_owned(), recording.call, recording.call_started_at_ms);
         let mut parts = self.calls.get(&key)?.parts.iter();
         let part = parts.rfind(|part| part.agent == agent && !part.team.is_empty())?;
         Some(&part.team)
     }
 
-    fn at(&self, tenant: &str, agent: &str, at_ms: u64) -> Option<&str> {
+    fn at(&self, tenant: TenantName<&str>, agent: &str, at_ms: u64) -> Option<&str> {
         self.from_states.get(&state_key(tenant, agent, at_ms)).map(String::as_str)
     }
 }
 
-fn state_key(tenant: &str, agent: &str, at_ms: u64) -> StateKey {
-    (tenant.to_owned(), stored_name(agent), stored_ms(at_ms))
+fn state_key(tenant: TenantName<&str>, agent: &str, at_ms: u64) -> StateKey {
+    (tenant.into_owned(), stored_name(agent), stored_ms(at_ms))
 }
 
 /// Returns when an agent joined a recording. A full timeline may not list the agent.

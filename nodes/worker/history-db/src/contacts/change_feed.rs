@@ -5,7 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{Record, record::Kind};
+use api_types::{
+    TenantName,
+    v1::{Record, record::Kind},
+};
 
 use super::NewContact;
 use crate::{
@@ -14,9 +17,9 @@ use crate::{
 };
 
 sql_row! {
-    struct ContactKey { tenant: String, contact_id: i64 }
+    struct ContactKey { tenant: TenantName, contact_id: i64 }
 
-    struct LastChange { tenant: String, position: i64 }
+    struct LastChange { tenant: TenantName, position: i64 }
 }
 
 /// Records the new contacts of a batch, and those that get a disposition, a note or an answer.
@@ -38,10 +41,10 @@ pub(crate) async fn record_batch(
 /// none.
 pub(crate) async fn record_calls(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     call_ids: Vec<String>,
 ) -> Result<(), Error> {
-    let calls = call_ids.into_iter().map(|call_id| (tenant.to_owned(), call_id)).collect();
+    let calls = call_ids.into_iter().map(|call_id| (tenant.into_owned(), call_id)).collect();
     let contacts = contacts_of(tx, calls).await?;
     append(tx, contacts).await
 }
@@ -50,7 +53,7 @@ pub(crate) async fn record_calls(
 /// that the cursor of a client who has read them all remains valid.
 pub(crate) async fn expire(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<u64, Error> {
     let sql = format!(
@@ -68,8 +71,8 @@ pub(crate) async fn expire(
 
 async fn contacts_of(
     tx: &mut Transaction,
-    calls: BTreeSet<(String, String)>,
-) -> Result<BTreeSet<(String, i64)>, Error> {
+    calls: BTreeSet<(TenantName, String)>,
+) -> Result<BTreeSet<(TenantName, i64)>, Error> {
     if calls.is_empty() || !tx.has_journal_tables() {
         return Ok(BTreeSet::new());
     }
@@ -82,16 +85,16 @@ async fn contacts_of(
     Ok(rows.into_iter().map(|row| (row.tenant, row.contact_id)).collect())
 }
 
-async fn append(tx: &mut Transaction, contacts: BTreeSet<(String, i64)>) -> Result<(), Error> {
+async fn append(tx: &mut Transaction, contacts: BTreeSet<(TenantName, i64)>) -> Result<(), Error> {
     if contacts.is_empty() || !tx.has_journal_tables() {
         return Ok(());
     }
-    let tenants: BTreeSet<&str> = contacts.iter().map(|(tenant, _)| tenant.as_str()).collect();
+    let tenants: BTreeSet<&TenantName> = contacts.iter().map(|(tenant, _)| tenant).collect();
     let keys = tenants.into_iter().map(|tenant| vec![tenant.into()]).collect();
     let sql =
         "SELECT @columns FROM contact_changes WHERE tenant = $1 ORDER BY position DESC LIMIT 1";
     let last: Vec<LastChange> = tx.fetch_each(sql, keys).await?;
-    let mut positions: BTreeMap<String, i64> =
+    let mut positions: BTreeMap<TenantName, i64> =
         last.into_iter().map(|row| (row.tenant, row.position)).collect();
 
     let now_ms = system_time_ms();

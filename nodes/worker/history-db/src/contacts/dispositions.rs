@@ -8,7 +8,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use api_types::v1::{Channel, DispositionRecord, Record, record::Kind};
+use api_types::{
+    TenantName,
+    v1::{Channel, DispositionRecord, Record, record::Kind},
+};
 
 use super::{NewContact, channels, text_contact};
 use crate::{
@@ -27,7 +30,7 @@ const OF_CALL: &str = "tenant = $1 AND call_id BETWEEN $2 AND $2 ORDER BY call_i
 
 sql_row! {
     #[derive(PartialEq, Eq, PartialOrd, Ord)]
-    struct CallKey { tenant: String, call_id: String }
+    struct CallKey { tenant: TenantName, call_id: String }
 
     struct StoredDisposition {
         call: CallKey,
@@ -48,7 +51,7 @@ sql_row! {
 pub(crate) struct Dispositions<'a> {
     channel: Channel,
     /// By tenant and call ID.
-    calls: BTreeMap<(String, u64), ByTimeAndAgent<'a>>,
+    calls: BTreeMap<(TenantName, u64), ByTimeAndAgent<'a>>,
 }
 
 type ByTimeAndAgent<'a> = BTreeMap<(u64, String), &'a DispositionRecord>;
@@ -82,8 +85,8 @@ impl<'a> Dispositions<'a> {
 
     /// Returns a call's last disposition in the batch, or empty text. Inserting a contact with it
     /// usually saves updating the contact afterwards.
-    pub(crate) fn latest(&self, tenant: &str, call: u64) -> &str {
-        let all = self.calls.get(&(tenant.to_owned(), call));
+    pub(crate) fn latest(&self, tenant: TenantName<&str>, call: u64) -> &str {
+        let all = self.calls.get(&(tenant.into_owned(), call));
         all.and_then(BTreeMap::last_key_value).map_or("", |(_, set)| &set.result)
     }
 
@@ -96,10 +99,10 @@ impl<'a> Dispositions<'a> {
         let mut rows = Vec::new();
         let mut calls = BTreeSet::new();
         for ((tenant, call), all) in &self.calls {
-            calls.insert((tenant.as_str(), *call));
+            calls.insert((tenant, *call));
             for ((at_ms, agent), set) in all {
                 let mut row = vec![
-                    ("tenant", tenant.as_str().into()),
+                    ("tenant", tenant.into()),
                     ("call_id", columns::call_id(*call).into()),
                     ("set_at", Value::Time(*at_ms)),
                     ("agent", agent.as_str().into()),
@@ -115,7 +118,7 @@ impl<'a> Dispositions<'a> {
         }
         tx.insert("stored_dispositions", rows, ON_CONFLICT).await?;
 
-        calls.extend(new_contacts.iter().map(|new| (new.tenant.as_str(), new.call.call)));
+        calls.extend(new_contacts.iter().map(|new| (&new.tenant, new.call.call)));
         let mut keys = Vec::with_capacity(calls.len());
         for (tenant, call) in calls {
             keys.push(vec![tenant.into(), columns::call_id(call).into()]);
@@ -144,7 +147,7 @@ async fn corrections(
     }
 
     let sql = format!("SELECT @columns FROM stored_contacts WHERE {OF_CALL}");
-    let key = |call: &CallKey| vec![call.tenant.as_str().into(), call.call_id.as_str().into()];
+    let key = |call: &CallKey| vec![call.tenant.as_ref().into(), call.call_id.as_str().into()];
     let keys = dispositions.keys().map(key).collect();
     let mut contacts: Vec<StoredContact> = tx.fetch_each(&sql, keys).await?;
 

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{AnswerFormat, ContactRecord, Record, ScriptAnswer, record::Kind};
+use api_types::{
+    TenantName,
+    v1::{AnswerFormat, ContactRecord, Record, ScriptAnswer, record::Kind},
+};
 
 use crate::{
     Database, Error, Transaction, Value,
@@ -62,7 +65,7 @@ pub(crate) async fn add_answers(
     );
     let key = |contact: &ContactRecord| {
         let id = Value::Int(signed(contact.contact_id));
-        vec![contact.tenant.as_str().into(), contact.call_id.as_str().into(), id]
+        vec![TenantName::new(&contact.tenant).into(), contact.call_id.as_str().into(), id]
     };
     let keys = contacts.iter().map(key).collect();
     let mut rows: Vec<AnswerRow> = db.fetch_each(&sql, keys).await?;

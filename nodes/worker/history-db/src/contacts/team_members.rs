@@ -5,12 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use api_types::TenantName;
+
 use crate::{Error, Transaction, row, statement::key_equals};
 
 sql_row! {
     #[derive(PartialEq, Eq, PartialOrd, Ord)]
     pub(crate) struct TeamMember: Encode {
-        pub(crate) tenant: String,
+        pub(crate) tenant: TenantName,
         pub(crate) team: String,
         pub(crate) agent: String,
     }
@@ -30,7 +32,7 @@ pub(crate) async fn insert(
 }
 
 /// Deletes the agents who have no states and no contacts left. The tenant must be locked.
-pub(crate) async fn expire(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+pub(crate) async fn expire(tx: &mut Transaction, tenant: TenantName<&str>) -> Result<(), Error> {
     if !tx.has_journal_tables() {
         return Ok(());
     }

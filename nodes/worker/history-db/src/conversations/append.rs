@@ -3,9 +3,12 @@
 mod planning;
 mod targets;
 
-use api_types::v1::{
-    AttachmentObject, ConversationMessageKind, InboxType, NewMessage, StoredMessage,
-    WebhookSubscription,
+use api_types::{
+    TenantName,
+    v1::{
+        AttachmentObject, ConversationMessageKind, InboxType, NewMessage, StoredMessage,
+        WebhookSubscription,
+    },
 };
 use futures::future::BoxFuture;
 use prost::Message as _;
@@ -14,7 +17,7 @@ use self::planning::Planner;
 use super::{
     MessageStore, apply, cleanup,
     journal::{ATTEMPTS_MAX, Freshness, Lock, keeps_rewinding},
-    tenant_key, validation,
+    validation,
 };
 use crate::{
     Error,
@@ -38,12 +41,11 @@ impl MessageStore {
     /// survive any rewind. After an error, some may have been stored, so repeat all of them.
     pub fn append<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         subscriptions: &'a [WebhookSubscription],
         messages: Vec<NewMessage>,
     ) -> BoxFuture<'a, Result<Vec<StoredMessage>, Error>> {
         Box::pin(async move {
-            let tenant = tenant_key(tenant);
             self.ensure_current(tenant, 0, Freshness::Recent).await?;
             self.append_checked(tenant, subscriptions, messages).await
         })
@@ -52,7 +54,7 @@ impl MessageStore {
     /// Stores messages like [`Self::append`], for a caller that has just checked the position.
     pub(super) async fn append_checked(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         subscriptions: &[WebhookSubscription],
         messages: Vec<NewMessage>,
     ) -> Result<Vec<StoredMessage>, Error> {
@@ -82,7 +84,7 @@ impl MessageStore {
     /// unused first, so that they are deleted if their message is never stored.
     async fn upload_attachments(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         new: &mut NewMessage,
     ) -> Result<Vec<AttachmentObject>, Error> {
         let files = &mut new.message.get_or_insert_default().attachments;
@@ -105,7 +107,7 @@ impl MessageStore {
 
     async fn commit_batch(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         subscriptions: &[WebhookSubscription],
         batch: &[Result<Upload, String>],
     ) -> Result<Vec<StoredMessage>, Error> {

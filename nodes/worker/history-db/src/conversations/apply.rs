@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use api_types::{
-    WebhookEventType,
+    TenantName, WebhookEventType,
     v1::{
         Conversation, ConversationMessage, ConversationMessageKind as Kind, Customer, InboxType,
         JournalMessage, MessageDeliveryState, MessageFingerprint, MessageJournalEntry,
@@ -39,7 +39,7 @@ pub(super) fn message_subscriptions(all: &[WebhookSubscription]) -> Vec<WebhookS
 /// Applies an entry. The transaction must have locked the tenant's position.
 pub(super) async fn apply(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entry: &MessageJournalEntry,
     is_replay: bool,
 ) -> Result<(), Error> {
@@ -68,7 +68,7 @@ pub(super) async fn apply(
 /// Stores the entry's messages, hands its replies to their outboxes, and returns its events.
 async fn insert_messages(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entry: &MessageJournalEntry,
     is_replay: bool,
 ) -> Result<Vec<WorkerEvent>, Error> {
@@ -141,7 +141,11 @@ async fn insert_messages(
     Ok(events)
 }
 
-fn fingerprint_values(tenant: &str, at_ms: u64, fingerprint: &MessageFingerprint) -> NamedValues {
+fn fingerprint_values(
+    tenant: TenantName<&str>,
+    at_ms: u64,
+    fingerprint: &MessageFingerprint,
+) -> NamedValues {
     vec![
         ("fingerprint", to_hex(&fingerprint.hash).into()),
         ("tenant", tenant.into()),

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{
-    ApplyConversationUpdates, Conversation, ConversationMessage, ConversationMessageKind as Kind,
-    ConversationUpdate, ConversationUpdateKind, JournalMessage, SyncConversations,
-    SyncConversationsResult, WebhookSubscription,
+use api_types::{
+    TenantName,
+    v1::{
+        ApplyConversationUpdates, Conversation, ConversationMessage,
+        ConversationMessageKind as Kind, ConversationUpdate, ConversationUpdateKind,
+        JournalMessage, SyncConversations, SyncConversationsResult, WebhookSubscription,
+    },
 };
 
 use super::{
@@ -43,7 +46,7 @@ sql_row! {
 impl MessageStore {
     pub(super) async fn sync(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         subscriptions: &[WebhookSubscription],
         SyncConversations { messages, after }: SyncConversations,
     ) -> Result<SyncConversationsResult, Error> {
@@ -69,7 +72,12 @@ impl MessageStore {
     }
 
     /// Returns the position of the last entry in the page that follows `after`.
-    async fn end_of_page(&self, tenant: &str, after: u64, head: u64) -> Result<u64, Error> {
+    async fn end_of_page(
+        &self,
+        tenant: TenantName<&str>,
+        after: u64,
+        head: u64,
+    ) -> Result<u64, Error> {
         let end = head.min(after + PAGE_ENTRIES_MAX);
         if end == after + 1 {
             return Ok(end);
@@ -91,7 +99,7 @@ impl MessageStore {
     /// Returns the updates for the shard and the changed conversations, for a range of entries.
     async fn changes(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         after: u64,
         until: u64,
     ) -> Result<(Vec<ConversationUpdate>, Vec<Conversation>), Error> {
@@ -146,7 +154,7 @@ impl MessageStore {
     }
 }
 
-fn range(tenant: &str, after: u64, until: u64) -> Vec<Value> {
+fn range(tenant: TenantName<&str>, after: u64, until: u64) -> Vec<Value> {
     vec![tenant.into(), signed(after).into(), signed(until).into()]
 }
 

@@ -7,7 +7,10 @@
 
 use std::collections::BTreeSet;
 
-use api_types::v1::{ConversationState, MessageCleanup, MessageJournalEntry};
+use api_types::{
+    TenantName,
+    v1::{ConversationState, MessageCleanup, MessageJournalEntry},
+};
 use futures::future::try_join_all;
 use prost::Message as _;
 
@@ -43,9 +46,10 @@ impl MessageStore {
         }
         let sql = "SELECT tenant FROM message_positions WHERE position > 0";
         let (mut has_more, mut failure) = (false, None);
-        for tenant in self.db.fetch_all::<String>(sql, &[]).await? {
-            let before_ms = cleanup.before_ms_by_tenant.get(&tenant).copied().unwrap_or(0);
-            match Box::pin(self.clean_up_tenant(&tenant, before_ms)).await {
+        for tenant in self.db.fetch_all::<TenantName>(sql, &[]).await? {
+            let before_ms =
+                cleanup.before_ms_by_tenant.get(tenant.display_name()).copied().unwrap_or(0);
+            match Box::pin(self.clean_up_tenant(tenant.as_ref(), before_ms)).await {
                 Ok(more) => has_more |= more,
                 // One tenant's damaged object must not stop the retention of the others.
                 Err(error) => failure = Some(error),
@@ -55,7 +59,7 @@ impl MessageStore {
     }
 
     /// Deletes what the recording store has of erased conversations. Fails if a readable copy remains.
-    pub(super) async fn delete_erased_copies(&self, tenant: &str) -> Result<(), Error> {
+    pub(super) async fn delete_erased_copies(&self, tenant: TenantName<&str>) -> Result<(), Error> {
         // Once the journal has lost its keys, an attachment that remains is unreadable.
         let mut deleted = Ok(true);
         while deleted == Ok(true) {
@@ -75,7 +79,11 @@ impl MessageStore {
         ))
     }
 
-    async fn clean_up_tenant(&self, tenant: &str, mut before_ms: u64) -> Result<bool, Error> {
+    async fn clean_up_tenant(
+        &self,
+        tenant: TenantName<&str>,
+        mut before_ms: u64,
+    ) -> Result<bool, Error> {
         self.objects.refresh_key(tenant).await?;
         self.ensure_current(tenant, 0, Freshness::Current).await?;
 
@@ -104,7 +112,7 @@ impl MessageStore {
     /// if retention must wait, as it does while the tenant is suspended.
     async fn expire_conversations(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         before_ms: u64,
     ) -> Result<Option<bool>, Error> {
         let mut journal = self.begin(tenant, Lock::Tenant).await?;
@@ -143,7 +151,7 @@ impl MessageStore {
     }
 
     /// Deletes some unused attachments. Returns false if none was due.
-    async fn delete_attachments(&self, tenant: &str) -> Result<bool, Error> {
+    async fn delete_attachments(&self, tenant: TenantName<&str>) -> Result<bool, Error> {
         let sql = format!(
             "SELECT object_id FROM unused_attachments WHERE tenant = $1 AND due_at <= $2
             ORDER BY due_at LIMIT {OBJECTS_PER_STEP}"
@@ -177,7 +185,7 @@ impl MessageStore {
 
     /// Rewrites some entries without the conversations that no longer exist. Returns false if none
     /// was due. The lock keeps two erasures from restoring each other's messages.
-    async fn redact_entries(&self, tenant: &str) -> Result<bool, Error> {
+    async fn redact_entries(&self, tenant: TenantName<&str>) -> Result<bool, Error> {
         let sql = format!(
             "SELECT position FROM message_journal_entries WHERE tenant = $1 AND redact_at <= $2
             ORDER BY redact_at LIMIT {OBJECTS_PER_STEP}"
@@ -217,7 +225,7 @@ impl MessageStore {
     /// Returns false if a lock keeps the entry's earlier contents.
     async fn rewrite_entry(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         position: u64,
         entry: Option<MessageJournalEntry>,
         existing: &BTreeSet<u64>,
@@ -233,7 +241,11 @@ impl MessageStore {
     }
 
     /// Deletes some of the oldest entries. Returns false if none has expired or a lock keeps them.
-    async fn expire_entries(&self, tenant: &str, before_ms: u64) -> Result<bool, Error> {
+    async fn expire_entries(
+        &self,
+        tenant: TenantName<&str>,
+        before_ms: u64,
+    ) -> Result<bool, Error> {
         let sql = format!(
             "SELECT @columns FROM message_journal_entries WHERE tenant = $1
             ORDER BY position LIMIT {OBJECTS_PER_STEP}"
@@ -268,7 +280,7 @@ impl MessageStore {
 /// Has attachments deleted at a time, unless a message claims them first.
 pub(super) async fn queue_attachments(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     ids: &[u64],
     due_ms: u64,
 ) -> Result<(), Error> {

@@ -1,6 +1,9 @@
 //! Finds one person's conversations in all channels, by their addresses.
 
-use api_types::v1::{CustomerAddresses, InboxType, JournalConversation};
+use api_types::{
+    TenantName,
+    v1::{CustomerAddresses, InboxType, JournalConversation},
+};
 
 use super::{MessageStore, rows::ConversationRow, validation::email_key};
 use crate::{Error, columns::stored_name, statement::key_equals};
@@ -73,7 +76,7 @@ impl MessageStore {
     /// Returns the latest conversations that have a key, without their states.
     pub(super) async fn conversations_with(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         key: &CustomerKey,
         limit: usize,
     ) -> Result<Vec<JournalConversation>, Error> {
@@ -102,7 +105,7 @@ impl MessageStore {
     /// Returns a conversation without its state.
     pub(super) async fn stored_conversation(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         id: u64,
     ) -> Result<Option<JournalConversation>, Error> {
         let sql = "SELECT @columns FROM stored_conversations

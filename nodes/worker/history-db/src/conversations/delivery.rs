@@ -11,9 +11,12 @@
 
 use std::collections::HashMap;
 
-use api_types::v1::{
-    Conversation, ConversationMessage, ConversationMessageKind, DeliveryChange, JournalMessage,
-    MailboxCursor, MessageDeliveryState as State, MessageJournalEntry,
+use api_types::{
+    TenantName,
+    v1::{
+        Conversation, ConversationMessage, ConversationMessageKind, DeliveryChange, JournalMessage,
+        MailboxCursor, MessageDeliveryState as State, MessageJournalEntry,
+    },
 };
 use futures::future::BoxFuture;
 
@@ -22,7 +25,6 @@ use super::{
     email_threads::{ReplyId, reply_id_left},
     journal::{ATTEMPTS_MAX, Freshness, Lock, keeps_rewinding},
     rows::{MESSAGE_RANGE, MessageRow, public_message, range_params, value_of},
-    tenant_key,
 };
 use crate::{
     Error, Transaction, Value,
@@ -73,8 +75,11 @@ pub struct ClaimedReply {
 impl MessageStore {
     /// Returns true if [`Self::claim_replies`] has something to do.
     #[async_macros::boxed]
-    pub async fn has_due_replies(&self, tenant: &str, inbox: &str) -> Result<bool, Error> {
-        let tenant = tenant_key(tenant);
+    pub async fn has_due_replies(
+        &self,
+        tenant: TenantName<&str>,
+        inbox: &str,
+    ) -> Result<bool, Error> {
         self.ensure_current(tenant, 0, Freshness::Recent).await?;
         let sql = format!("SELECT EXISTS (SELECT 1 {UNFINISHED}) OR EXISTS (SELECT 1 {DUE})");
         self.db.fetch_one(&sql, &[tenant.into(), inbox.into(), Value::Time(system_time_ms())]).await
@@ -84,12 +89,11 @@ impl MessageStore {
     /// caller must finish them before it claims again, because earlier claims become `unknown`.
     pub fn claim_replies<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         inbox: &'a str,
         limit: usize,
     ) -> BoxFuture<'a, Result<Vec<ClaimedReply>, Error>> {
         Box::pin(async move {
-            let tenant = tenant_key(tenant);
             if !self.has_due_replies(tenant, inbox).await? {
                 return Ok(Vec::new());
             }
@@ -106,11 +110,11 @@ impl MessageStore {
     /// only for a reply that has certainly not been sent.
     pub fn finish_reply<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         change: DeliveryChange,
     ) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(async move {
-            let (tenant, changes) = (tenant_key(tenant), [change]);
+            let changes = [change];
             self.ensure_current(tenant, 0, Freshness::Recent).await?;
             for _ in 0..ATTEMPTS_MAX {
                 let mut journal = self.begin(tenant, Lock::Messages).await?;
@@ -128,16 +132,19 @@ impl MessageStore {
     #[async_macros::boxed]
     pub async fn referenced_reply(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         message_id: &str,
     ) -> Result<Option<ConversationMessage>, Error> {
         let Some(id) = ReplyId::parse(message_id) else { return Ok(None) };
-        let stored = self.message(tenant_key(tenant), id.conversation, id.number).await?;
+        let stored = self.message(tenant, id.conversation, id.number).await?;
         Ok(stored.and_then(|stored| stored.message).filter(|reply| id.names(reply)))
     }
 
     /// Journals the states that the SMS outbox has set, and returns true if there were any.
-    pub(super) async fn journal_sms_outcomes(&self, tenant: &str) -> Result<bool, Error> {
+    pub(super) async fn journal_sms_outcomes(
+        &self,
+        tenant: TenantName<&str>,
+    ) -> Result<bool, Error> {
         let sql = format!(
             "SELECT @columns FROM stored_conversation_messages
             WHERE tenant = $1 AND delivery_position = {NOT_JOURNALLED} LIMIT {OUTCOMES_MAX}"
@@ -156,10 +163,9 @@ impl MessageStore {
     #[async_macros::boxed]
     pub async fn mailbox_cursor(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         inbox: &str,
     ) -> Result<Option<MailboxCursor>, Error> {
-        let tenant = tenant_key(tenant);
         self.ensure_current(tenant, 0, Freshness::Recent).await?;
         let sql = "SELECT @columns FROM mailbox_cursors WHERE tenant = $1 AND inbox = $2";
         let row: Option<CursorRow> =
@@ -171,11 +177,11 @@ impl MessageStore {
     #[async_macros::boxed]
     pub async fn set_mailbox_cursor(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         inbox: &str,
         cursor: &MailboxCursor,
     ) -> Result<(), Error> {
-        let key = [("tenant", tenant_key(tenant).into()), ("inbox", inbox.into())];
+        let key = [("tenant", tenant.into()), ("inbox", inbox.into())];
         let row = row::encode(&CursorRow { cursor: *cursor }, key);
         let mut tx = self.db.begin().await?;
         tx.upsert("mailbox_cursors", &["tenant", "inbox"], &[], vec![row]).await?;
@@ -186,7 +192,7 @@ impl MessageStore {
     /// that a store which is down makes none of them `unknown`.
     async fn try_claim(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         inbox: &str,
         limit: usize,
     ) -> Result<Option<Vec<ClaimedReply>>, Error> {
@@ -219,7 +225,7 @@ impl MessageStore {
     /// Returns `None` if a part of the reply no longer exists.
     async fn read_reply(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         key: &ReplyKey,
     ) -> Result<Option<ClaimedReply>, Error> {
         let conversation = self.headers(tenant, None, &[key.conversation]).await?.pop();
@@ -271,7 +277,7 @@ impl ReplyKey {
 
 /// Returns the row of `email_outbox` for a new reply.
 pub(super) fn outbox_values(
-    tenant: &str,
+    tenant: TenantName<&str>,
     conversation: &Conversation,
     reply: &ConversationMessage,
 ) -> NamedValues {
@@ -288,7 +294,7 @@ pub(super) fn outbox_values(
 /// Applies a change of the journal entry at `position`.
 pub(super) async fn apply(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     position: u64,
     change: &DeliveryChange,
 ) -> Result<(), Error> {
@@ -317,7 +323,7 @@ pub(super) async fn apply(
 /// Makes all unsent e-mails `unknown`, because the journal has lost the entries that may claim them.
 pub(super) async fn give_up_unsent(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     position: u64,
 ) -> Result<(), Error> {
     let sql = "SELECT @columns FROM email_outbox WHERE tenant = $1";
@@ -330,7 +336,7 @@ pub(super) async fn give_up_unsent(
 /// Returns those of the changes that the states of their replies allow, one after the other.
 async fn forward_changes(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     changes: &[DeliveryChange],
 ) -> Result<Vec<DeliveryChange>, Error> {
     let params = |it: &DeliveryChange| range_params(tenant, it.conversation, it.number, it.number);

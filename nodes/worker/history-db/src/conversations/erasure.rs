@@ -5,8 +5,11 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use api_types::v1::{
-    CustomerAddresses, EraseConversations, ErasedCall, ErasedConversations, MessageJournalEntry,
+use api_types::{
+    TenantName,
+    v1::{
+        CustomerAddresses, EraseConversations, ErasedCall, ErasedConversations, MessageJournalEntry,
+    },
 };
 use tokio::time::timeout;
 
@@ -33,7 +36,7 @@ const OPTIONAL_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 impl MessageStore {
     pub(super) async fn erase(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         request: &EraseConversations,
     ) -> Result<ErasedConversations, Error> {
         // Every erasure begins with a search, which a tenant with only calls must pass without the store.
@@ -63,7 +66,7 @@ impl MessageStore {
     }
 
     /// Returns true if the database has a journal entry of the tenant, or the store lists one in time.
-    async fn has_known_entries(&self, tenant: &str) -> Result<bool, Error> {
+    async fn has_known_entries(&self, tenant: TenantName<&str>) -> Result<bool, Error> {
         if self.position(tenant).await? > 0 {
             return Ok(true);
         }
@@ -74,7 +77,7 @@ impl MessageStore {
     /// Returns the conversations in the order of their discovery, and all keys that were followed.
     async fn find_person(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         request: &EraseConversations,
     ) -> Result<(Vec<u64>, BTreeSet<CustomerKey>), Error> {
         let mut pending = request.customer.as_ref().map(CustomerKey::requested).unwrap_or_default();
@@ -132,7 +135,7 @@ impl MessageStore {
         Ok(contacts.into_iter().map(erased).collect())
     }
 
-    async fn commit_erasure(&self, tenant: &str, ids: &[u64]) -> Result<(), Error> {
+    async fn commit_erasure(&self, tenant: TenantName<&str>, ids: &[u64]) -> Result<(), Error> {
         for _ in 0..ATTEMPTS_MAX {
             let journal = self.begin(tenant, Lock::Tenant).await?;
             let entry = MessageJournalEntry { erased: ids.to_vec(), ..Default::default() };
@@ -147,7 +150,7 @@ impl MessageStore {
 /// Applies the erasures of an entry. The transaction must hold the tenant's lock.
 pub(super) async fn apply(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entry: &MessageJournalEntry,
 ) -> Result<(), Error> {
     let sql = format!(
@@ -176,7 +179,7 @@ pub(super) async fn apply(
 /// deletion of their attachments. The transaction must hold the tenant's lock.
 pub(super) async fn delete_conversations(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     ids: &[u64],
 ) -> Result<(), Error> {
     let condition = format!("conversation_id IN {}", hex_id_list(ids));

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use api_types::v1::MessageJournalEntry;
+use api_types::{TenantName, v1::MessageJournalEntry};
 use futures::future::{BoxFuture, try_join_all};
 use prost::Message as _;
 use tokio::time::{Instant, timeout};
@@ -37,7 +37,7 @@ sql_row! { struct PositionRow { position: u64, fingerprint_key: Vec<u8> as Hex }
 
 /// What this worker knows about each tenant's journal.
 #[derive(Clone, Default)]
-pub(super) struct JournalChecks(Arc<Mutex<HashMap<String, LastCheck>>>);
+pub(super) struct JournalChecks(Arc<Mutex<HashMap<TenantName, LastCheck>>>);
 
 #[derive(Clone, Copy, Default)]
 struct LastCheck {
@@ -70,19 +70,19 @@ pub(super) enum Lock {
 /// A transaction that has locked a tenant's position.
 pub(super) struct JournalTransaction<'a> {
     pub(super) tx: Transaction,
-    pub(super) tenant: &'a str,
+    pub(super) tenant: TenantName<&'a str>,
     pub(super) position: u64,
     pub(super) fingerprint_key: Vec<u8>,
     pub(super) now_ms: u64,
 }
 
 impl JournalChecks {
-    fn update<T>(&self, tenant: &str, change: impl FnOnce(&mut LastCheck) -> T) -> T {
+    fn update<T>(&self, tenant: TenantName<&str>, change: impl FnOnce(&mut LastCheck) -> T) -> T {
         let mut checks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        change(checks.entry(tenant.to_owned()).or_default())
+        change(checks.entry(tenant.into_owned()).or_default())
     }
 
-    fn record_head(&self, tenant: &str, position: u64) {
+    fn record_head(&self, tenant: TenantName<&str>, position: u64) {
         self.update(tenant, |it| (it.position, it.probed_at) = (position, Some(Instant::now())));
     }
 }
@@ -92,7 +92,7 @@ impl MessageStore {
     /// position `at_least`.
     pub(super) fn ensure_current<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         at_least: u64,
         freshness: Freshness,
     ) -> BoxFuture<'a, Result<u64, Error>> {
@@ -133,7 +133,7 @@ impl MessageStore {
     }
 
     /// Returns the database's position, without a check.
-    pub(super) async fn position(&self, tenant: &str) -> Result<u64, Error> {
+    pub(super) async fn position(&self, tenant: TenantName<&str>) -> Result<u64, Error> {
         let sql = "SELECT position FROM message_positions WHERE tenant = $1";
         Ok(self.db.fetch_by_key(sql, &[tenant.into()]).await?.pop().unwrap_or(0))
     }
@@ -141,7 +141,7 @@ impl MessageStore {
     /// Starts a transaction, and waits for the tenant's other writers.
     pub(super) async fn begin<'a>(
         &self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         lock: Lock,
     ) -> Result<JournalTransaction<'a>, Error> {
         let mut tx = match lock {
@@ -213,27 +213,33 @@ impl MessageStore {
         entry.deliveries.iter_mut().for_each(|change| change.error.clear());
 
         // A cancelled task must not stop between the entry and the commit.
-        let (store, tenant, tx) = (self.clone(), journal.tenant.to_owned(), journal.tx);
+        let store = self.clone();
+        let tenant = journal.tenant.into_owned();
+        let tx = journal.tx;
         let committing = Box::pin(async move {
             let name = entry_name(entry.position);
-            if !store.objects.create(&tenant, name, entry.encode_to_vec()).await? {
+            if !store.objects.create(tenant.as_ref(), name, entry.encode_to_vec()).await? {
                 return tx.rollback().await.map(|()| false);
             }
             let committed = tx.commit().await;
-            store.checks.record_head(&tenant, entry.position);
+            store.checks.record_head(tenant.as_ref(), entry.position);
             committed.map(|()| true)
         });
         let committing = tokio::spawn(spans::Span::current().scope(committing));
         committing.await.map_err(|_| Error::stopping())?
     }
 
-    async fn has_entry(&self, tenant: &str, position: u64) -> Result<bool, Error> {
+    async fn has_entry(&self, tenant: TenantName<&str>, position: u64) -> Result<bool, Error> {
         Ok(self.objects.read(tenant, entry_name(position)).await?.is_some())
     }
 
     /// Applies all missing entries, and returns the new position. Each step commits, so a caller
     /// that runs out of time loses no progress.
-    fn replay<'a>(&'a self, tenant: &'a str, at_least: u64) -> BoxFuture<'a, Result<u64, Error>> {
+    fn replay<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        at_least: u64,
+    ) -> BoxFuture<'a, Result<u64, Error>> {
         Box::pin(async move {
             let (mut replayed, mut has_erased) = (0_u64, false);
             let position = loop {
@@ -263,7 +269,7 @@ impl MessageStore {
 
             if replayed > 0 {
                 tracing::warn!(
-                    tenant,
+                    tenant = tenant.display_name(),
                     entries = replayed,
                     "restored messages from the message journal, because the history database had \
                      gone back in time or a worker had stopped before its commit"
@@ -279,7 +285,7 @@ impl MessageStore {
     /// Returns up to `count` consecutive entries after a position.
     async fn read_entries(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         after: u64,
         count: u64,
     ) -> Result<Vec<MessageJournalEntry>, Error> {
@@ -308,7 +314,7 @@ impl MessageStore {
         }
 
         tracing::error!(
-            tenant,
+            tenant = tenant.display_name(),
             from = position + 1,
             until = resumed,
             "the history database lacks messages that the message journal does not have either; \

@@ -1,10 +1,13 @@
 //! What the message store needs from the recording store, and the names of its objects.
 
-use api_types::v1::{AttachmentObject, MessageJournalEntry};
+use api_types::{
+    TenantName,
+    v1::{AttachmentObject, MessageJournalEntry},
+};
 use futures::future::BoxFuture;
 use prost::Message as _;
 
-use super::{MessageStore, tenant_key};
+use super::MessageStore;
 use crate::Error;
 
 const JOURNAL_FOLDER: &str = "journal";
@@ -19,30 +22,56 @@ pub type StoreFuture<'a, T> = BoxFuture<'a, Result<T, Error>>;
 /// write only when it is durable. Names are relative to the tenant's folder.
 pub trait MessageObjects: Send + Sync {
     /// Writes an object unless it exists, and returns whether it did.
-    fn create<'a>(&'a self, tenant: &'a str, name: String, data: Vec<u8>) -> StoreFuture<'a, bool>;
+    fn create<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+        data: Vec<u8>,
+    ) -> StoreFuture<'a, bool>;
 
     /// Creates or replaces an object atomically.
-    fn write<'a>(&'a self, tenant: &'a str, name: String, data: Vec<u8>) -> StoreFuture<'a, ()>;
+    fn write<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+        data: Vec<u8>,
+    ) -> StoreFuture<'a, ()>;
 
     /// Reads an object, or returns `None` if it is missing.
-    fn read<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, Option<Vec<u8>>>;
+    fn read<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+    ) -> StoreFuture<'a, Option<Vec<u8>>>;
 
     /// Deletes an object with all of its versions. Returns false if a lock keeps one.
-    fn delete<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, bool>;
+    fn delete<'a>(&'a self, tenant: TenantName<&'a str>, name: String) -> StoreFuture<'a, bool>;
 
     /// Deletes an object's earlier contents. Returns false if a lock keeps them.
-    fn delete_old_versions<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, bool>;
+    fn delete_old_versions<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+    ) -> StoreFuture<'a, bool>;
 
     /// Returns the names of a folder's subfolders, in order.
-    fn list_folders<'a>(&'a self, tenant: &'a str, folder: String) -> StoreFuture<'a, Vec<String>>;
+    fn list_folders<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, Vec<String>>;
 
     /// Returns the names of all objects below a folder, in order.
-    fn list_objects<'a>(&'a self, tenant: &'a str, folder: String) -> StoreFuture<'a, Vec<String>>;
+    fn list_objects<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, Vec<String>>;
 
     /// Encrypts an attachment with a key of its own, and writes it.
     fn write_attachment<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         id: u64,
         data: Vec<u8>,
     ) -> StoreFuture<'a, AttachmentObject>;
@@ -50,33 +79,41 @@ pub trait MessageObjects: Send + Sync {
     /// Reads an attachment, or returns `None` if it is missing.
     fn read_attachment<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         object: &'a AttachmentObject,
     ) -> StoreFuture<'a, Option<Vec<u8>>>;
 
     /// Deletes an attachment like [`Self::delete`].
-    fn delete_attachment<'a>(&'a self, tenant: &'a str, id: u64) -> StoreFuture<'a, bool>;
+    fn delete_attachment<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        id: u64,
+    ) -> StoreFuture<'a, bool>;
 
     /// Makes sure that the store has the tenant's key, encrypted with the current master key.
-    fn refresh_key<'a>(&'a self, tenant: &'a str) -> StoreFuture<'a, ()>;
+    fn refresh_key<'a>(&'a self, tenant: TenantName<&'a str>) -> StoreFuture<'a, ()>;
 }
 
 impl MessageStore {
     /// Keeps a part of a message that must be acknowledged before the message is complete. The name
     /// consists of hexadecimal digits and slashes.
     #[async_macros::boxed]
-    pub async fn put_fragment(&self, tenant: &str, name: &str, data: &[u8]) -> Result<(), Error> {
-        self.objects.write(tenant_key(tenant), fragment_name(name), data.to_vec()).await
+    pub async fn put_fragment(
+        &self,
+        tenant: TenantName<&str>,
+        name: &str,
+        data: &[u8],
+    ) -> Result<(), Error> {
+        self.objects.write(tenant, fragment_name(name), data.to_vec()).await
     }
 
     /// Returns the whole names and the contents of the fragments in a folder, or with `""` of all.
     #[async_macros::boxed]
     pub async fn fragments(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         folder: &str,
     ) -> Result<Vec<(String, Vec<u8>)>, Error> {
-        let tenant = tenant_key(tenant);
         let mut fragments = Vec::new();
         for name in self.objects.list_objects(tenant, fragment_name(folder)).await? {
             let relative = name.get(FRAGMENT_FOLDER.len() + 1..).unwrap_or_default().to_owned();
@@ -87,13 +124,13 @@ impl MessageStore {
 
     /// Deletes a fragment if it exists.
     #[async_macros::boxed]
-    pub async fn delete_fragment(&self, tenant: &str, name: &str) -> Result<(), Error> {
-        self.objects.delete(tenant_key(tenant), fragment_name(name)).await.map(drop)
+    pub async fn delete_fragment(&self, tenant: TenantName<&str>, name: &str) -> Result<(), Error> {
+        self.objects.delete(tenant, fragment_name(name)).await.map(drop)
     }
 
     pub(super) async fn read_entry(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         position: u64,
     ) -> Result<Option<MessageJournalEntry>, Error> {
         let Some(data) = self.objects.read(tenant, entry_name(position)).await? else {
@@ -109,7 +146,7 @@ impl MessageStore {
     /// Returns the position of the first entry after `position`, even if there is a gap before it.
     pub(super) async fn next_entry(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         position: u64,
     ) -> Result<Option<u64>, Error> {
         let number = |name: &String| name.rsplit('/').next()?.parse::<u64>().ok();

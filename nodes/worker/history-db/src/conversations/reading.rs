@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use api_types::{
+    TenantName,
     message_limits::CONVERSATIONS_PER_TASK_MAX,
     v1::{
         AttachmentAddress, Conversation, ConversationAttachment, HistoryVisibility, JournalMessage,
@@ -30,7 +31,7 @@ sql_row! {
 impl MessageStore {
     pub(super) async fn read(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         ranges: &[MessageRange],
     ) -> Result<Vec<Conversation>, Error> {
@@ -74,7 +75,7 @@ impl MessageStore {
 
     pub(super) async fn attachment(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         AttachmentAddress { conversation, number, index }: AttachmentAddress,
     ) -> Result<Option<ConversationAttachment>, Error> {
@@ -94,7 +95,7 @@ impl MessageStore {
     /// Returns the visible ones of these conversations in the same order, without messages.
     pub(super) async fn headers(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         ids: &[u64],
     ) -> Result<Vec<Conversation>, Error> {
@@ -115,7 +116,7 @@ impl MessageStore {
 
     pub(super) async fn message(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         conversation: u64,
         number: u32,
     ) -> Result<Option<JournalMessage>, Error> {
@@ -145,7 +146,7 @@ pub(super) fn is_visible(
 }
 
 /// Returns the parameters of [`MESSAGE_RANGE`] for the first messages that fit into a page.
-fn ranges_within_page(tenant: &str, sizes: &[MessageSize]) -> Vec<Vec<Value>> {
+fn ranges_within_page(tenant: TenantName<&str>, sizes: &[MessageSize]) -> Vec<Vec<Value>> {
     let mut bytes = 0;
     let fitting = sizes.iter().take_while(|message| {
         bytes += message.size_bytes;

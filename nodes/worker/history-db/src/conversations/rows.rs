@@ -1,7 +1,7 @@
 //! The rows of conversations and messages, and their conversion to and from protobuf messages.
 
 use api_types::{
-    EnumValue,
+    EnumValue, TenantName,
     v1::{
         Channel, Conversation, ConversationMessage, ConversationMessageKind, ConversationState,
         Customer, InboxType, JournalConversation, JournalMessage, MessageDeliveryState,
@@ -127,7 +127,10 @@ impl From<MessageRow> for JournalMessage {
 }
 
 /// Returns the row of `stored_conversations`.
-pub(super) fn conversation_values(tenant: &str, stored: &JournalConversation) -> NamedValues {
+pub(super) fn conversation_values(
+    tenant: TenantName<&str>,
+    stored: &JournalConversation,
+) -> NamedValues {
     let conversation = stored.conversation.clone().unwrap_or_default();
     let channel = conversation.channel().word().to_owned();
     let Customer { address, name, email, phone, external_id, verified } =
@@ -157,7 +160,7 @@ pub(super) fn conversation_values(tenant: &str, stored: &JournalConversation) ->
 
 /// Returns the row of `stored_conversation_messages` for a message at its place in a journal entry.
 pub(super) fn message_values(
-    tenant: &str,
+    tenant: TenantName<&str>,
     (position, sequence): (u64, i64),
     stored: &JournalMessage,
 ) -> NamedValues {
@@ -188,7 +191,12 @@ pub(super) fn message_values(
 }
 
 /// Returns the parameters of [`MESSAGE_RANGE`].
-pub(super) fn range_params(tenant: &str, conversation: u64, first: u32, last: u32) -> Vec<Value> {
+pub(super) fn range_params(
+    tenant: TenantName<&str>,
+    conversation: u64,
+    first: u32,
+    last: u32,
+) -> Vec<Value> {
     let numbers = [first, last].map(|number| Value::Int(number.into()));
     [tenant.into(), call_id(conversation).into()].into_iter().chain(numbers).collect()
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use api_types::{
+    TenantName,
     message_limits::CONVERSATIONS_PER_TASK_MAX,
     v1::{Conversation, ConversationSearch, HistoryPagePosition, HistoryVisibility},
     worker_tasks::NextPage,
@@ -33,7 +34,7 @@ const ADDRESSES_MAX: usize = 20;
 impl MessageStore {
     pub(super) async fn search(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         search: &ConversationSearch,
     ) -> Result<(Vec<Conversation>, NextPage), Error> {
@@ -70,7 +71,7 @@ impl MessageStore {
     /// Returns the IDs that pass all filters on the customer, or `None` if there is no such filter.
     async fn customer_conversations(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         search: &ConversationSearch,
     ) -> Result<Option<Vec<u64>>, Error> {
         let mut filters = Vec::new();

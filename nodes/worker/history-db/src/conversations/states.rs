@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{Conversation, ConversationState, Record, record::Kind};
+use api_types::{
+    TenantName,
+    v1::{Conversation, ConversationState, Record, record::Kind},
+};
 
 use crate::{
     Error, Transaction,
@@ -24,7 +27,7 @@ sql_row! {
     #[derive(Default)]
     struct StateRow: Encode {
         id: u64 as Hex = "conversation_id",
-        tenant: String,
+        tenant: TenantName,
         started_ms: u64 as Time = "started_at",
         changed_ms: u64 as Time = "changed_at",
         closed_message: u32,
@@ -83,14 +86,14 @@ pub(crate) async fn store_events(tx: &mut Transaction, records: &[Record]) -> Re
 /// may have come first.
 pub(super) async fn insert_first(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     conversations: &[&Conversation],
 ) -> Result<(), Error> {
     let mut rows = Vec::new();
     for conversation in conversations {
         let state = StateRow {
             id: conversation.id,
-            tenant: tenant.to_owned(),
+            tenant: tenant.into_owned(),
             started_ms: conversation.started_ms,
             state: conversation.state().word().to_owned(),
             queue: conversation.queue.clone(),

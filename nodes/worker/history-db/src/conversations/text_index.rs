@@ -5,7 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use api_types::v1::{Conversation, ConversationMessage};
+use api_types::{
+    TenantName,
+    v1::{Conversation, ConversationMessage},
+};
 use speech_text::{SearchQuery, Spelling, index_terms};
 
 use crate::{
@@ -21,7 +24,7 @@ const INDEXED_CHARS_MAX: usize = 16_000;
 
 /// Returns a message's row for [`insert`], unless it has no words.
 pub(super) fn index_row(
-    tenant: &str,
+    tenant: TenantName<&str>,
     conversation: &Conversation,
     message: &ConversationMessage,
 ) -> Option<Vec<Value>> {
@@ -63,7 +66,7 @@ pub(super) async fn insert(tx: &mut Transaction, rows: Vec<Vec<Value>>) -> Resul
 pub(super) fn matching_conversations(
     statement: &mut Statement<'_>,
     dialect: Dialect,
-    tenant: &str,
+    tenant: TenantName<&str>,
     text: &str,
 ) -> Result<String, Error> {
     let (mut stemmings, mut excluded) = (BTreeSet::new(), Vec::new());
@@ -96,7 +99,7 @@ pub(super) fn matching_conversations(
     })
 }
 
-fn any_spelling(tenant: &str, spellings: &[Spelling]) -> TokenQuery {
+fn any_spelling(tenant: TenantName<&str>, spellings: &[Spelling]) -> TokenQuery {
     let phrase = |Spelling { terms, .. }: &Spelling| {
         let runs = terms.windows(terms.len().clamp(1, 2));
         TokenQuery::All(runs.map(|run| TokenQuery::Token(token(tenant, &run.join(" ")))).collect())
@@ -104,6 +107,6 @@ fn any_spelling(tenant: &str, spellings: &[Spelling]) -> TokenQuery {
     TokenQuery::Any(spellings.iter().map(phrase).collect())
 }
 
-fn token(tenant: &str, run: &str) -> String {
+fn token(tenant: TenantName<&str>, run: &str) -> String {
     Tokenizer::new(tenant).attribute("message", run)
 }

@@ -16,9 +16,13 @@ mod position_row;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use api_types::v1::{
-    JournalChange, JournalEntry, JournalHead, JournalRead, JournalReply, JournalSms, JournalTotal,
-    JournalWrite, RetentionPolicy, journal_change, journal_request, journal_total, journal_write,
+use api_types::{
+    TenantName,
+    v1::{
+        DatabaseCopy, JournalChange, JournalEntry, JournalHead, JournalRead, JournalReply,
+        JournalSms, JournalTotal, JournalWrite, RetentionPolicy, journal_change, journal_request,
+        journal_total, journal_write,
+    },
 };
 use futures::future::BoxFuture;
 use ring::hmac;
@@ -48,7 +52,7 @@ pub trait JournalService: Send + Sync {
 pub(crate) struct TransactionJournal {
     pub(crate) client: JournalClient,
     /// The tenants that the transaction has locked.
-    pub(crate) tenants: BTreeMap<String, TenantJournal>,
+    pub(crate) tenants: BTreeMap<TenantName, TenantJournal>,
 }
 
 /// Sends requests on behalf of one database.
@@ -71,14 +75,14 @@ pub(crate) struct TenantJournal {
 
 impl Transaction {
     /// Adds a change to the journal when the transaction commits.
-    pub(crate) fn record(&mut self, tenant: &str, change: journal_change::Kind) {
+    pub(crate) fn record(&mut self, tenant: TenantName<&str>, change: journal_change::Kind) {
         if let Some(entry) = self.entry(tenant) {
             entry.changes.push(JournalChange { kind: Some(change) });
         }
     }
 
     /// Adds a text message to the journal when the transaction commits.
-    pub(crate) fn record_submission(&mut self, tenant: &str, message: JournalSms) {
+    pub(crate) fn record_submission(&mut self, tenant: TenantName<&str>, message: JournalSms) {
         if let Some(entry) = self.entry(tenant) {
             entry.messages.push(message);
         }
@@ -87,7 +91,7 @@ impl Transaction {
     /// Counts writes that the journal cannot apply again, so that their loss can be reported.
     pub(crate) fn count(
         &mut self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         kind: journal_total::Kind,
         subject: &str,
         amount: usize,
@@ -102,7 +106,7 @@ impl Transaction {
     }
 
     /// Counts writes like [`Self::count`]. The amount is in `total`.
-    pub(crate) fn add_to_total(&mut self, tenant: &str, amount: JournalTotal) {
+    pub(crate) fn add_to_total(&mut self, tenant: TenantName<&str>, amount: JournalTotal) {
         let Some(entry) = self.entry(tenant).filter(|_| amount.total > 0) else { return };
         let is_same =
             |it: &&mut JournalTotal| it.kind == amount.kind && it.subject == amount.subject;
@@ -114,7 +118,7 @@ impl Transaction {
 
     /// Advances the tenant's position if it has not moved for a while. The restore of an older backup
     /// is then noticed even if it loses only call records, and the nodes have restarted meanwhile.
-    pub(crate) fn record_checkpoint(&mut self, tenant: &str) {
+    pub(crate) fn record_checkpoint(&mut self, tenant: TenantName<&str>) {
         if let Some(journal) = self.tenant_journal_mut(tenant)
             && journal.row.written_ms + CHECKPOINT_INTERVAL_MS < system_time_ms()
         {
@@ -123,20 +127,20 @@ impl Transaction {
     }
 
     /// Returns true if the tenant's campaigns, SMS and retention wait for `cordctl database resume`.
-    pub(crate) fn is_suspended(&self, tenant: &str) -> bool {
+    pub(crate) fn is_suspended(&self, tenant: TenantName<&str>) -> bool {
         self.tenant_journal(tenant)
             .is_some_and(|it| it.head.suspension.is_some() || !it.suspension_reasons.is_empty())
     }
 
     /// Returns true if the tenant may send text messages and lease contacts. It may not while it is
     /// suspended, or while opt-outs wait in the directory's buffer.
-    pub(crate) fn may_contact(&self, tenant: &str) -> bool {
+    pub(crate) fn may_contact(&self, tenant: TenantName<&str>) -> bool {
         !self.is_suspended(tenant)
             && self.tenant_journal(tenant).is_none_or(|it| !it.head.has_buffered_sms)
     }
 
     /// Suspends the tenant before the transaction commits.
-    pub(crate) fn suspend(&mut self, tenant: &str, reason: String) {
+    pub(crate) fn suspend(&mut self, tenant: TenantName<&str>, reason: String) {
         let Some(journal) = self.tenant_journal_mut(tenant) else { return };
         let known =
             journal.head.suspension.as_ref().map_or(&[][..], |suspension| &suspension.reasons);
@@ -150,11 +154,11 @@ impl Transaction {
     /// Reads the tenant's retention policy from the directory, so that no rewind can outdate it.
     pub(crate) async fn retention_policy(
         &mut self,
-        tenant: &str,
+        tenant: TenantName<&str>,
     ) -> Result<RetentionPolicy, Error> {
         let Some(journal) = &self.journal else { return Ok(RetentionPolicy::default()) };
         let JournalClient { service, database } = journal.client.clone();
-        let tenants = vec![tenant.to_owned()];
+        let tenants = vec![tenant.display_name().to_owned()];
         let read = JournalRead { database, tenants, after: None, with_retention_policy: true };
         let reply = service.request(journal_request::Kind::Read(read)).await;
         let policy = reply.map_err(Error::Journal)?.retention_policy;
@@ -162,52 +166,58 @@ impl Transaction {
     }
 
     /// Returns the keyed hash of a phone number in E.164 format, or `None` without a journal.
-    pub(crate) fn number_hasher(&self, tenant: &str) -> Option<NumberHasher> {
+    pub(crate) fn number_hasher(&self, tenant: TenantName<&str>) -> Option<NumberHasher> {
         let key = &self.tenant_journal(tenant)?.row.number_key;
         Some(NumberHasher(Box::new(hmac::Key::new(hmac::HMAC_SHA256, key))))
     }
 
     /// Returns true if the tenant may have rows in `do_not_call_hashes`.
-    pub(crate) fn has_number_hashes(&self, tenant: &str) -> bool {
+    pub(crate) fn has_number_hashes(&self, tenant: TenantName<&str>) -> bool {
         self.tenant_journal(tenant).is_some_and(|it| it.row.has_number_hashes || it.is_replaying)
     }
 
     /// Returns the records for which the tenant's campaigns wait after a rewind.
-    pub(crate) fn awaited_records(&self, tenant: &str) -> Option<&AwaitedRecords> {
+    pub(crate) fn awaited_records(&self, tenant: TenantName<&str>) -> Option<&AwaitedRecords> {
         self.tenant_journal(tenant)?.row.awaited.as_ref()
     }
 
     /// Lets the tenant's campaigns lease contacts again.
-    pub(crate) async fn stop_awaiting_records(&mut self, tenant: &str) -> Result<(), Error> {
+    pub(crate) async fn stop_awaiting_records(
+        &mut self,
+        tenant: TenantName<&str>,
+    ) -> Result<(), Error> {
         let Some(journal) = self.tenant_journal_mut(tenant) else { return Ok(()) };
         journal.row.awaited = None;
         journal.row.clone().write(self, tenant).await
     }
 
     /// Returns true if the transaction has compared the tenant's position with the journal's.
-    pub(crate) fn has_journal(&self, tenant: &str) -> bool {
+    pub(crate) fn has_journal(&self, tenant: TenantName<&str>) -> bool {
         self.tenant_journal(tenant).is_some()
     }
 
-    pub(crate) fn outdated_tenants(&self) -> Vec<String> {
+    pub(crate) fn outdated_tenants(&self) -> Vec<TenantName> {
         let tenants = self.journal.iter().flat_map(|journal| &journal.tenants);
         let outdated =
             tenants.filter(|(_, it)| it.row.position == 0 || it.row.position != it.head.position);
         outdated.map(|(tenant, _)| tenant.clone()).collect()
     }
 
-    fn entry(&mut self, tenant: &str) -> Option<&mut JournalEntry> {
-        let journal = self.journal.as_mut()?.tenants.get_mut(tenant);
+    fn entry(&mut self, tenant: TenantName<&str>) -> Option<&mut JournalEntry> {
+        let journal = self.journal.as_mut()?.tenants.get_mut(&tenant.into_owned());
         debug_assert!(journal.is_some(), "the transaction has locked the tenant");
         journal.filter(|journal| !journal.is_replaying).map(|journal| &mut journal.entry)
     }
 
-    fn tenant_journal(&self, tenant: &str) -> Option<&TenantJournal> {
-        self.journal.as_ref()?.tenants.get(tenant)
+    fn tenant_journal(&self, tenant: TenantName<&str>) -> Option<&TenantJournal> {
+        self.journal.as_ref()?.tenants.get(&tenant.into_owned())
     }
 
-    pub(crate) fn tenant_journal_mut(&mut self, tenant: &str) -> Option<&mut TenantJournal> {
-        self.journal.as_mut()?.tenants.get_mut(tenant)
+    pub(crate) fn tenant_journal_mut(
+        &mut self,
+        tenant: TenantName<&str>,
+    ) -> Option<&mut TenantJournal> {
+        self.journal.as_mut()?.tenants.get_mut(&tenant.into_owned())
     }
 }
 
@@ -230,10 +240,11 @@ impl NumberHasher {
 impl JournalClient {
     pub(crate) async fn read(
         &self,
-        tenants: Vec<String>,
+        tenants: &[TenantName<&str>],
         after: Option<u64>,
     ) -> Result<JournalReply, Error> {
         let count = tenants.len();
+        let tenants = tenants.iter().map(|tenant| tenant.display_name().to_owned()).collect();
         let database = self.database.clone();
         let read = JournalRead { database, tenants, after, with_retention_policy: false };
         let reply = self.service.request(journal_request::Kind::Read(read)).await;
@@ -244,10 +255,27 @@ impl JournalClient {
         Ok(reply)
     }
 
-    pub(crate) async fn write(&self, tenant: &str, kind: journal_write::Kind) -> Result<(), Error> {
+    pub(crate) async fn write(
+        &self,
+        tenant: TenantName<&str>,
+        kind: journal_write::Kind,
+    ) -> Result<(), Error> {
+        self.send_write(Some(tenant), kind).await
+    }
+
+    /// Reports that the whole database has been copied, which concerns no single tenant.
+    pub(crate) async fn report_copy(&self, copy: DatabaseCopy) -> Result<(), Error> {
+        self.send_write(None, journal_write::Kind::Copied(copy)).await
+    }
+
+    async fn send_write(
+        &self,
+        tenant: Option<TenantName<&str>>,
+        kind: journal_write::Kind,
+    ) -> Result<(), Error> {
         let write = JournalWrite {
             database: self.database.clone(),
-            tenant: tenant.to_owned(),
+            tenant: tenant.map_or("", |tenant| tenant.display_name()).to_owned(),
             kind: Some(kind),
         };
         let reply = self.service.request(journal_request::Kind::Write(write)).await;

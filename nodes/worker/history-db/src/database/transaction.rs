@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use api_types::TenantName;
+
 use crate::{
     Dialect, Error, Row, Value,
     connection::{Planning, Request},
@@ -218,12 +220,13 @@ impl Transaction {
     /// Waits until no other transaction has locked any of the tenants, and locks them until this
     /// one ends. Call it once, before changing their rows, so that transactions cannot deadlock.
     #[async_macros::boxed]
-    pub async fn lock_tenants(&mut self, tenants: &[&str]) -> Result<(), Error> {
+    pub async fn lock_tenants(&mut self, tenants: &[TenantName<&str>]) -> Result<(), Error> {
         if self.dialect() == Dialect::Sqlite {
             return Ok(()); // The transaction has locked the whole database.
         }
         let mut tenants = tenants.to_vec();
-        tenants.sort_unstable();
+        // Workers of every release must lock in the same order, which is that of the stored names.
+        tenants.sort_unstable_by_key(|tenant| tenant.display_name());
         tenants.dedup();
         let rows = tenants.into_iter().map(|tenant| vec![("tenant", tenant.into())]).collect();
         // PostgreSQL locks a conflicting row even if the condition prevents its update.

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use api_types::TenantName;
+
 use crate::columns::number_key;
 use crate::{Database, Error, Transaction};
 
@@ -26,7 +28,7 @@ sql_row! {
 /// Returns the other numbers of the contacts that have a number, each with a campaign's name.
 pub(crate) async fn other_numbers(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
 ) -> Result<BTreeMap<String, String>, Error> {
     // CROSS JOIN makes SQLite look the number up in each campaign instead of scanning a list.
@@ -48,7 +50,7 @@ pub(crate) async fn other_numbers(
 /// Marks the open attempts of the contacts that have one of these numbers.
 pub(crate) async fn mark_open_attempts(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     numbers: &HashSet<&str>,
 ) -> Result<(), Error> {
     let sql =
@@ -71,7 +73,7 @@ pub(crate) async fn mark_open_attempts(
 /// Returns the numbers of the open attempts whose contacts have opted out.
 pub(crate) async fn numbers_to_revoke(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
 ) -> Result<Vec<String>, Error> {
     if !tx.has_journal_tables() {
         return Ok(Vec::new());
@@ -84,7 +86,7 @@ pub(crate) async fn numbers_to_revoke(
 /// Adds the result of [`numbers_to_revoke`] to the numbers that a user has just listed.
 pub(crate) async fn with_numbers_to_revoke(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     mut listed: Vec<String>,
 ) -> Result<Vec<String>, Error> {
     if listed.is_empty() {
@@ -102,7 +104,7 @@ pub(crate) async fn with_numbers_to_revoke(
 /// list.
 pub(crate) async fn messages_to_listed_contacts(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     positions: &[i64],
 ) -> Result<HashSet<i64>, Error> {
     let sql = "SELECT @columns FROM sms_messages m CROSS JOIN stored_campaign_attempts a

@@ -5,7 +5,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use api_types::v1::{DoNotCallEntry, RemoveRegistryNumbersReply, journal_total};
+use api_types::{
+    TenantName,
+    v1::{DoNotCallEntry, RemoveRegistryNumbersReply, journal_total},
+};
 
 use crate::{Error, Transaction, Value, columns, do_not_call};
 
@@ -16,7 +19,7 @@ pub(crate) const SOURCE: &str = "registry";
 /// how many it replaced.
 pub(crate) async fn replace_entries(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     entries: &[&DoNotCallEntry],
 ) -> Result<usize, Error> {
     let mut others = entries.to_vec();
@@ -46,7 +49,7 @@ pub(crate) async fn replace_entries(
 /// lost deletion leaves a number listed, which calls nobody.
 pub(crate) async fn remove(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     numbers: &BTreeSet<String>,
 ) -> Result<RemoveRegistryNumbersReply, Error> {
     let numbers: Vec<&str> = numbers.iter().map(String::as_str).collect();
@@ -65,7 +68,7 @@ pub(crate) async fn remove(
 /// Returns those of the numbers that only the registry has listed.
 async fn entries_among(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     numbers: &[&str],
 ) -> Result<HashSet<String>, Error> {
     let keys =

@@ -200,8 +200,8 @@ const SCRIPT_ANSWERS: TableSearch = TableSearch {
 };
 
 pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedHistory, Error> {
-    let (person, tenant) =
-        (PersonNumber::new(search), TenantName::new(&search.tenant).display_name());
+    let person = PersonNumber::new(search);
+    let tenant = TenantName::new(&search.tenant);
     let (mut by_call, mut truncated) = (BTreeMap::<u64, Vec<ErasedCall>>::new(), false);
     let script_answers = db.has_journal_tables().await?.then_some(&SCRIPT_ANSWERS);
     'tables: for table in TABLES.iter().chain(script_answers) {
@@ -251,7 +251,7 @@ impl TableSearch {
     async fn page(
         &self,
         db: &Database,
-        tenant: &str,
+        tenant: TenantName<&str>,
         person: &PersonNumber,
         after: Option<Value>,
     ) -> Result<(ResultSet, Option<Value>), Error> {

@@ -1,6 +1,6 @@
 //! Removes the personal data of erased calls from the stored rows.
 
-use api_types::{erasure::is_external_party, v1::ErasedCall};
+use api_types::{TenantName, erasure::is_external_party, v1::ErasedCall};
 use serde_json::{Value as Json, json};
 
 use crate::{Error, Transaction, Value, columns, webhook_outbox};
@@ -44,7 +44,7 @@ const PARTY_COLUMNS: [(Selector, &str, &str); 4] = [
 /// Erases the calls of a tenant whose lock the transaction holds.
 pub(super) async fn redact(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), Error> {
     let mut contacts = Vec::new();
@@ -104,7 +104,7 @@ pub(super) async fn redact(
 /// are still owed to the receiver, so they lose just that field.
 async fn redact_webhook_events(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), Error> {
     let (own, others): (Vec<&ErasedCall>, Vec<_>) =

@@ -6,7 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{AgentRecord, Record, record::Kind};
+use api_types::{
+    TenantName,
+    v1::{AgentRecord, Record, record::Kind},
+};
 
 use crate::{
     Error, Transaction, Value,
@@ -41,7 +44,7 @@ sql_row! {
     }
 
     struct IntervalRow: Encode {
-        tenant: String,
+        tenant: TenantName,
         agent: String,
         started_ms: u64 as Time = "started_at",
         interval: Interval,
@@ -52,7 +55,7 @@ sql_row! {
 type Timeline = BTreeMap<u64, Interval>;
 
 /// The changes of one batch by tenant and agent.
-type Agents<'a> = BTreeMap<(String, String), AgentBatch<'a>>;
+type Agents<'a> = BTreeMap<(TenantName, String), AgentBatch<'a>>;
 
 #[derive(Default)]
 struct AgentBatch<'a> {
@@ -134,10 +137,10 @@ async fn read_stored(
 
 impl AgentBatch<'_> {
     /// Returns the tenant, the agent, and the times of the first and the last change.
-    fn params(&self, (tenant, agent): &(String, String)) -> Vec<Value> {
+    fn params(&self, (tenant, agent): &(TenantName, String)) -> Vec<Value> {
         let time = |change: Option<&(u64, _)>| Value::Time(change.map_or(0, |(at_ms, _)| *at_ms));
         let (first, last) = (time(self.changes.first()), time(self.changes.last()));
-        vec![tenant.as_str().into(), agent.as_str().into(), first, last]
+        vec![tenant.into(), agent.as_str().into(), first, last]
     }
 
     /// Returns true if a change precedes a stored interval.

@@ -95,7 +95,7 @@ impl PlanningStore {
             "SELECT @columns FROM stored_agent_states WHERE tenant = $1 AND {agent} AND {clauses}"
         );
         let params = agents.iter().map(|&agent| {
-            let key = [self.tenant.as_str().into(), agent.into()];
+            let key = [self.tenant.as_ref().into(), agent.into()];
             key.into_iter().chain(times_ms.iter().copied().map(Value::Time)).collect()
         });
         let params: Vec<Vec<Value>> = params.collect();

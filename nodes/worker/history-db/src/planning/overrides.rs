@@ -30,13 +30,13 @@ impl PlanningStore {
     #[async_macros::boxed]
     pub async fn overrides(&self, queue: &str) -> Result<Vec<DayOverride>, Error> {
         let sql = format!("SELECT @columns FROM {OF_QUEUE} ORDER BY day");
-        self.db.fetch_all(&sql, &[self.tenant.as_str().into(), queue.into()]).await
+        self.db.fetch_all(&sql, &[self.tenant.as_ref().into(), queue.into()]).await
     }
 
     /// Replaces a day's override. One without any effect only removes the stored one.
     #[async_macros::boxed]
     pub async fn set_override(&self, queue: &str, change: &DayOverride) -> Result<(), Error> {
-        let tenant = self.tenant.as_str();
+        let tenant = self.tenant.as_ref();
         let params = [tenant.into(), queue.into(), change.day.into()];
         let mut tx = self.db.begin_for(tenant).await?;
         tx.execute(&format!("DELETE FROM {OF_QUEUE} AND day = $3"), &params).await?;

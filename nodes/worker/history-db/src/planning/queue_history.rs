@@ -64,7 +64,7 @@ impl PlanningStore {
         channel: Channel,
         before_ms: u64,
     ) -> Result<Option<u64>, Error> {
-        let params = [self.tenant.as_str().into(), queue.into(), signed(before_ms).into()];
+        let params = [self.tenant.as_ref().into(), queue.into(), signed(before_ms).into()];
         let mut last = None;
         for (rows, calls) in [(&*self.own_totals(channel), "offered"), (IMPORTED, "millicalls")] {
             let sql = format!(
@@ -111,7 +111,7 @@ impl PlanningStore {
         periods: &[Range<u64>],
         intervals: &[ImportedInterval],
     ) -> Result<(), Error> {
-        let tenant = self.tenant.as_str();
+        let tenant = self.tenant.as_ref();
         let mut tx = self.db.begin_for(tenant).await?;
         let delete = format!("DELETE FROM {IMPORTED} AND start_ms >= $3 AND start_ms < $4");
         for period in periods {
@@ -140,7 +140,7 @@ impl PlanningStore {
     /// Deletes a queue's imported history, and returns the number of its quarter hours.
     #[async_macros::boxed]
     pub async fn delete_imported_intervals(&self, queue: &str) -> Result<u64, Error> {
-        let tenant = self.tenant.as_str();
+        let tenant = self.tenant.as_ref();
         let mut tx = self.db.begin_for(tenant).await?;
         let sql = format!("DELETE FROM {IMPORTED}");
         let deleted = tx.execute(&sql, &[tenant.into(), queue.into()]).await?;
@@ -161,7 +161,7 @@ impl PlanningStore {
 
     fn period_params(&self, queue: &str, period: &Range<u64>) -> [Value; 4] {
         let (from, until) = (signed(period.start), signed(period.end));
-        [self.tenant.as_str().into(), queue.into(), from.into(), until.into()]
+        [self.tenant.as_ref().into(), queue.into(), from.into(), until.into()]
     }
 }
 

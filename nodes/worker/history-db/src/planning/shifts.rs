@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use api_types::v1::journal_total::Kind;
+use api_types::{TenantName, v1::journal_total::Kind};
 
 use super::{Day, PlanningStore, ROWS_PER_INSERT};
 use crate::{
@@ -63,7 +63,7 @@ impl PlanningStore {
     #[async_macros::boxed]
     pub async fn shifts_on(&self, day: Day) -> Result<Vec<Shift>, Error> {
         let sql = "SELECT @columns FROM stored_shifts WHERE tenant = $1 AND day = $2";
-        decode(self.db.fetch_all(sql, &[self.tenant.as_str().into(), day.into()]).await?)
+        decode(self.db.fetch_all(sql, &[self.tenant.as_ref().into(), day.into()]).await?)
     }
 
     /// Returns true if any agent starts a shift on one of some days.
@@ -71,7 +71,7 @@ impl PlanningStore {
     pub async fn has_shifts(&self, days: Range<Day>) -> Result<bool, Error> {
         let sql = "SELECT day FROM stored_shifts WHERE tenant = $1 AND day >= $2 AND day < $3
             ORDER BY day LIMIT 1";
-        let params = [self.tenant.as_str().into(), days.start.into(), days.end.into()];
+        let params = [self.tenant.as_ref().into(), days.start.into(), days.end.into()];
         Ok(self.db.fetch_optional::<Day>(sql, &params).await?.is_some())
     }
 
@@ -92,7 +92,7 @@ impl PlanningStore {
         shifts: &[Shift],
         is_dry_run: bool,
     ) -> Result<Result<u64, ShiftOverlap>, Error> {
-        let tenant = self.tenant.as_str();
+        let tenant = self.tenant.as_ref();
         let batches =
             || shifts.chunk_by(|a, b| a.day == b.day).flat_map(|day| day.chunks(ROWS_PER_INSERT));
         let batches: Vec<&[Shift]> = batches().collect();
@@ -134,12 +134,12 @@ impl PlanningStore {
     /// Deletes the shifts that some agents start on some days, and returns their number.
     #[async_macros::boxed]
     pub async fn delete_shifts(&self, agents: &[&str], days: Range<Day>) -> Result<u64, Error> {
-        let mut tx = self.db.begin_for(&self.tenant).await?;
+        let mut tx = self.db.begin_for(self.tenant.as_ref()).await?;
         let mut deleted = 0;
         for day in days {
             deleted += self.delete(&mut tx, agents, day..day + 1).await?;
         }
-        tx.count(&self.tenant, Kind::ShiftChanges, "", deleted as usize);
+        tx.count(self.tenant.as_ref(), Kind::ShiftChanges, "", deleted as usize);
         tx.commit().await?;
         Ok(deleted)
     }
@@ -159,14 +159,14 @@ impl PlanningStore {
         let [first, last] =
             [agents.iter().min(), agents.iter().max()].map(|it| it.copied().unwrap_or_default());
         let list = serde_json::Value::from(agents).to_string();
-        [self.tenant.as_str().into(), first.into(), last.into(), list.into()]
+        [self.tenant.as_ref().into(), first.into(), last.into(), list.into()]
     }
 }
 
 /// Deletes some of the shifts whose agent states have begun to expire, and returns their number.
 pub(crate) async fn expire(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<u64, Error> {
     let last_day = signed(before_ms / DAY_MS + 1);
@@ -191,7 +191,7 @@ fn agents_of(shifts: &[Shift]) -> Vec<&str> {
 }
 
 /// Returns a shift's row, or `None` for a day off.
-fn encode(tenant: &str, shift: &Shift) -> Option<NamedValues> {
+fn encode(tenant: TenantName<&str>, shift: &Shift) -> Option<NamedValues> {
     let activities = shift.activities.iter();
     let activities =
         activities.map(|it| serde_json::json!([it.period.start, it.period.end, it.name]));

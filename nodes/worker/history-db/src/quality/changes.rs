@@ -1,8 +1,11 @@
 //! Answers, submits, reopens, reassigns and deletes evaluations.
 
-use api_types::v1::{
-    Evaluation, EvaluationAnswer, EvaluationChange, EvaluationDetails, EvaluationForm,
-    EvaluationReassignment, evaluation_change::Action,
+use api_types::{
+    TenantName,
+    v1::{
+        Evaluation, EvaluationAnswer, EvaluationChange, EvaluationDetails, EvaluationForm,
+        EvaluationReassignment, evaluation_change::Action,
+    },
 };
 
 use super::{
@@ -41,7 +44,7 @@ pub(super) async fn apply(
     match action {
         Action::Answer(new) => {
             let answers = with_answers(&form, answers, &new.answers)?;
-            save_answers(tx, &current, &form, &answers).await?;
+            save_answers(tx, context.tenant, &current, &form, &answers).await?;
         }
         Action::AddNote(note) => notes::add(tx, context, &current, &form, note).await?,
         Action::DeleteNote(note_id) => notes::delete(tx, current.id, *note_id).await?,
@@ -119,6 +122,7 @@ fn with_answers(
 
 async fn save_answers(
     tx: &mut Transaction,
+    tenant: TenantName<&str>,
     current: &Evaluation,
     form: &EvaluationForm,
     answers: &Answers,
@@ -128,7 +132,7 @@ async fn save_answers(
     for answer in &scores.answers {
         rows.push(vec![
             ("evaluation_id", id.into()),
-            ("tenant", current.tenant.as_str().into()),
+            ("tenant", tenant.into()),
             ("section", answer.section.into()),
             ("question", answer.question.into()),
             ("answer", answer.answer.into()),

@@ -1,7 +1,10 @@
 //! Deletes evaluations and their notes, for users, retention and erasure. The transaction must hold
 //! the tenant's lock, and each `ids` is SQL for the right of `IN`.
 
-use api_types::v1::{JournalEvaluation, journal_change::Kind};
+use api_types::{
+    TenantName,
+    v1::{JournalEvaluation, journal_change::Kind},
+};
 
 use crate::{Error, Transaction, row::Time, statement::id_list};
 
@@ -18,7 +21,10 @@ pub(crate) async fn erase_notes(tx: &mut Transaction, ids: &str) -> Result<(), E
 }
 
 /// Deletes the versions of forms that no evaluation uses any more.
-pub(crate) async fn delete_unused_forms(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+pub(crate) async fn delete_unused_forms(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+) -> Result<(), Error> {
     let sql = "DELETE FROM evaluation_form_versions WHERE tenant = $1 AND NOT EXISTS (
         SELECT 1 FROM stored_evaluations e
         WHERE e.form_version = evaluation_form_versions.form_version AND e.tenant = $1)";
@@ -35,7 +41,7 @@ pub(super) async fn delete_evaluations(tx: &mut Transaction, ids: &str) -> Resul
 /// Adds the deletion of an evaluation, or of one of its notes, to the journal.
 pub(super) async fn record_deletion(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     evaluation: u64,
     note: u64,
 ) -> Result<(), Error> {
@@ -51,7 +57,7 @@ pub(super) async fn record_deletion(
 /// Applies a deletion from the journal again.
 pub(crate) async fn replay_deletion(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     deleted: &JournalEvaluation,
 ) -> Result<(), Error> {
     let id = deleted.evaluation.cast_signed();
@@ -65,7 +71,11 @@ pub(crate) async fn replay_deletion(
     }
 }
 
-async fn creation_time(tx: &mut Transaction, tenant: &str, id: u64) -> Result<Option<u64>, Error> {
+async fn creation_time(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    id: u64,
+) -> Result<Option<u64>, Error> {
     let sql = "SELECT created_at FROM stored_evaluations WHERE evaluation_id = $1 AND tenant = $2";
     let key = [id.cast_signed().into(), tenant.into()];
     Ok(tx.fetch_optional(sql, &key).await?.map(|Time(ms)| ms))

@@ -1,6 +1,9 @@
 //! Creates evaluations, for a user's request or for a sampling rule.
 
-use api_types::v1::{Channel, Evaluation, EvaluationForm, EvaluationStart, quality_refusal::Cause};
+use api_types::{
+    TenantName,
+    v1::{Channel, Evaluation, EvaluationForm, EvaluationStart, quality_refusal::Cause},
+};
 
 use super::{
     Context, DRAFT, Failure, PENDING, Reader, access, conflict, due_at, evaluation_rows,
@@ -15,7 +18,7 @@ use crate::{
 
 /// What the evaluations that are created together have in common.
 pub(super) struct NewEvaluations<'a> {
-    pub(super) tenant: &'a str,
+    pub(super) tenant: TenantName<&'a str>,
     pub(super) form: &'a EvaluationForm,
     pub(super) state: &'static str,
     /// The sampling rule, or empty for a user's request.
@@ -124,7 +127,8 @@ async fn find_call(
         let message = format!(
             "the history of the tenant {} has no call {} that you may evaluate; a call appears a \
              few seconds after it ends",
-            context.tenant, start.call_id
+            context.tenant.display_name(),
+            start.call_id
         );
         return Err(Failure::Refused(Cause::NotFound, message));
     }

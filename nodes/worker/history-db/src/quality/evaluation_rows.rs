@@ -1,7 +1,10 @@
 //! Reads an evaluation with its form, answers and notes.
 
-use api_types::v1::{
-    Channel, Evaluation, EvaluationDetails, ScoredAnswer, SectionScore, quality_refusal::Cause,
+use api_types::{
+    TenantName,
+    v1::{
+        Channel, Evaluation, EvaluationDetails, ScoredAnswer, SectionScore, quality_refusal::Cause,
+    },
 };
 
 use super::{
@@ -85,25 +88,26 @@ pub(super) async fn read(
         let message = format!(
             "the tenant {} has no evaluation {id} that you may see; `cordctl evaluation list` \
              shows the IDs",
-            context.tenant
+            context.tenant.display_name()
         );
         return Err(Failure::Refused(Cause::NotFound, message));
     };
-    let details = Some(read_details(reader, &evaluation).await?);
+    let details = Some(read_details(reader, context.tenant, &evaluation).await?);
     Ok(Evaluation { details, ..evaluation })
 }
 
 async fn read_details(
     reader: &mut Reader<'_>,
+    tenant: TenantName<&str>,
     evaluation: &Evaluation,
 ) -> Result<EvaluationDetails, Error> {
-    let Evaluation { tenant, call_id, call_started_at_ms, .. } = evaluation;
+    let Evaluation { call_id, call_started_at_ms, .. } = evaluation;
     let form = form_versions::read(reader, tenant, &evaluation.form_version).await?;
     let sql = "SELECT @columns FROM stored_evaluation_answers WHERE evaluation_id = $1";
     let rows: Vec<AnswerRow> = reader.fetch_all(sql, &[signed(evaluation.id).into()]).await?;
     let answers: Answers = rows.into_iter().map(|row| (row.question, row.answer)).collect();
     let notes = notes::read(reader, evaluation.id).await?;
-    let call = [tenant.as_str().into(), call_id.as_str().into(), Value::Time(*call_started_at_ms)];
+    let call = [tenant.into(), call_id.as_str().into(), Value::Time(*call_started_at_ms)];
     let recording: FirstRecording =
         reader.fetch_all(RECORDING, &call).await?.pop().unwrap_or_default();
     let mut transcript = Transcript::default();

@@ -1,6 +1,6 @@
 //! Keeps each form as it was when an evaluation was created. Evaluations share identical copies.
 
-use api_types::v1::EvaluationForm;
+use api_types::{TenantName, v1::EvaluationForm};
 use prost::Message as _;
 use ring::digest::{SHA256, digest};
 
@@ -16,7 +16,7 @@ const VERSION_BYTES: usize = 8;
 /// Stores a form unless it is stored already, and returns its version.
 pub(super) async fn store(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     form: &EvaluationForm,
 ) -> Result<String, Error> {
     let bytes = form.encode_to_vec();
@@ -32,7 +32,7 @@ pub(super) async fn store(
 
 pub(super) async fn read(
     reader: &mut Reader<'_>,
-    tenant: &str,
+    tenant: TenantName<&str>,
     version: &str,
 ) -> Result<EvaluationForm, Error> {
     let sql =

@@ -41,7 +41,7 @@ pub(super) async fn add(
     form: &EvaluationForm,
     note: &EvaluationNote,
 ) -> Result<(), Failure> {
-    let Evaluation { id, tenant, call_id, call_duration_ms, .. } = evaluation;
+    let Evaluation { id, call_id, call_duration_ms, .. } = evaluation;
     if !note.question.is_empty() {
         scoring::find_question(form, "question", &note.question)?;
     }
@@ -64,7 +64,7 @@ pub(super) async fn add(
         )));
     }
     let (started, now) = (signed(evaluation.call_started_at_ms), signed(context.now_ms));
-    let call = [call_id.as_str().into(), tenant.as_str().into(), started.into(), now.into()];
+    let call = [call_id.as_str().into(), context.tenant.into(), started.into(), now.into()];
     if !tx.query(ERASURE, &call).await?.is_empty() {
         return Err(conflict(
             "this call's personal data was erased, so it takes no notes; you can still score it",
@@ -72,7 +72,7 @@ pub(super) async fn add(
     }
     let row = vec![
         ("evaluation_id", signed(*id).into()),
-        ("tenant", tenant.as_str().into()),
+        ("tenant", context.tenant.into()),
         ("offset_ms", note.offset_ms.map(signed).into()),
         ("question", name(&note.question)),
         ("note", note.text.as_str().into()),

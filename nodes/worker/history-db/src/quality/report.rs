@@ -82,7 +82,7 @@ pub(super) async fn run(
     });
     let total = select(db, context, &filter, TOTAL, None, 1).await?.pop();
     let report = EvaluationReport {
-        tenant: context.tenant.to_owned(),
+        tenant: context.tenant.display_name().to_owned(),
         group_by: query.group_by.clone(),
         from_ms: filter.from_ms,
         until_ms: filter.until_ms,

@@ -11,7 +11,10 @@ mod selection;
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{EvaluationForm, QualityUser, SamplingRound, SamplingRule};
+use api_types::{
+    TenantName,
+    v1::{EvaluationForm, QualityUser, SamplingRound, SamplingRule},
+};
 
 use super::handled_calls;
 use crate::{
@@ -42,7 +45,7 @@ sql_row! {
 
 /// One rule in one round.
 struct Sampler<'a> {
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
     now_ms: u64,
     rule: &'a SamplingRule,
     form: &'a EvaluationForm,
@@ -81,7 +84,7 @@ sql_row! {
 /// Takes one bounded step for each rule that has work. Returns true if the round must be repeated.
 pub(super) async fn run(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     now_ms: u64,
     round: &SamplingRound,
 ) -> Result<bool, Error> {

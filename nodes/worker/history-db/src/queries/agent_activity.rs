@@ -9,7 +9,7 @@ use api_types::v1::{
     ListAgentActivityResponse,
 };
 
-use super::cut_page;
+use super::{cut_page, tenant_of};
 use crate::{Database, Error, Value, statement::Statement, value::TIME_MS_MAX};
 
 const SESSION: &str = "session";
@@ -56,14 +56,14 @@ pub(super) async fn run(
     let mut activities = Vec::new();
     if filter.kind != BREAK {
         for logins in [Logins::AfterLogout, Logins::OldestInterval] {
-            let mut statement = Statement::new(db, &task.tenant);
+            let mut statement = Statement::new(db, tenant_of(task));
             let sql = select_sessions(&mut statement, task, filter, logins, has_team_members);
             let rows = statement.fetch_all(&sql).await?;
             activities.extend(rows.into_iter().map(|row| session_from(row, task)));
         }
     }
     if filter.kind != SESSION {
-        let mut statement = Statement::new(db, &task.tenant);
+        let mut statement = Statement::new(db, tenant_of(task));
         let sql = select_breaks(&mut statement, task, filter);
         let rows = statement.fetch_all(&sql).await?;
         activities.extend(rows.into_iter().map(|row| break_from(row, task)));
@@ -229,5 +229,10 @@ fn break_from(row: BreakRow, task: &HistoryQueryTask) -> AgentActivity {
 fn completed(activity: AgentActivity, task: &HistoryQueryTask, kind: &str) -> AgentActivity {
     let until_ms = if activity.ended_at_ms == 0 { task.now_ms } else { activity.ended_at_ms };
     let duration_ms = until_ms.saturating_sub(activity.started_at_ms);
-    AgentActivity { tenant: task.tenant.clone(), kind: kind.to_owned(), duration_ms, ..activity }
+    AgentActivity {
+        tenant: tenant_of(task).display_name().to_owned(),
+        kind: kind.to_owned(),
+        duration_ms,
+        ..activity
+    }
 }

@@ -17,7 +17,7 @@ use api_types::v1::{
 use self::candidates::Candidates;
 use super::{
     agent_activity::{IS_BREAK, IS_LOGGED_OUT, SHOWS_LOGIN_STATUS},
-    cut_page,
+    cut_page, tenant_of,
 };
 use crate::{
     Database, Dialect, Error, Value,
@@ -83,7 +83,7 @@ pub(super) async fn run(
     let mut after = task.after.as_ref().map(|after| after.name.clone()).unwrap_or_default();
     let (mut rows, mut step) = (Vec::new(), wanted);
     while rows.len() < wanted {
-        let agents = candidates.next(db, &task.tenant, &after, step).await?;
+        let agents = candidates.next(db, tenant_of(task), &after, step).await?;
         let dispositions = match &team_dispositions {
             Some(all) => {
                 all.iter().filter(|it| agents.binary_search(&it.agent).is_ok()).cloned().collect()
@@ -236,10 +236,10 @@ impl TotalsReader<'_> {
 
     /// Returns the tenant, the agent, the first and the last time of the period, the team and now.
     fn params(&self, agent: &str) -> Vec<Value> {
-        let HistoryQueryTask { tenant, from_ms, until_ms, now_ms, .. } = self.task;
+        let HistoryQueryTask { from_ms, until_ms, now_ms, .. } = self.task;
         let last_ms = until_ms.checked_sub(1).unwrap_or(TIME_MS_MAX);
         let [from, last, now] = [*from_ms, last_ms, *now_ms].map(Value::Time);
-        vec![tenant.as_str().into(), agent.into(), from, last, self.team.into(), now]
+        vec![tenant_of(self.task).into(), agent.into(), from, last, self.team.into(), now]
     }
 
     async fn fetch_each<T: Decode>(&self, sql: &str, agents: &[String]) -> Result<Vec<T>, Error> {

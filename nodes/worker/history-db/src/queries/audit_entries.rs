@@ -3,11 +3,14 @@
 //! An audit record names its tenant at the start of its subject, which the hash chain covers. A change
 //! has two records, and the request's is listed only if the outcome's is missing.
 
-use api_types::v1::{
-    AuditEntry, AuditEntryList, HistoryPagePosition, HistoryQueryTask, ListAuditEntriesRequest,
+use api_types::{
+    TenantName,
+    v1::{
+        AuditEntry, AuditEntryList, HistoryPagePosition, HistoryQueryTask, ListAuditEntriesRequest,
+    },
 };
 
-use super::cut_page;
+use super::{cut_page, tenant_of};
 use crate::{Database, Error, columns::signed, statement::Statement};
 
 /// How many records after a request are searched for its outcome. The directory links the two only
@@ -33,10 +36,10 @@ pub(super) async fn run(
     task: &HistoryQueryTask,
     filter: &ListAuditEntriesRequest,
 ) -> Result<(AuditEntryList, Option<HistoryPagePosition>), Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let after = task.after.as_ref().map(|it| (it.started_ms, signed(it.contact_id).into()));
     let bounds = statement.page_bounds(("a.at", "a.number"), task.from_ms, task.until_ms, after);
-    let conditions = conditions(&mut statement, &task.tenant, filter);
+    let conditions = conditions(&mut statement, tenant_of(task), filter);
     // The subquery stops at the first match, which is nearly always one of the next few rows.
     let sql = format!(
         "SELECT @columns FROM stored_audit_log a WHERE {bounds} AND {conditions}
@@ -59,15 +62,15 @@ pub(super) async fn run(
 
 fn conditions(
     statement: &mut Statement<'_>,
-    tenant: &str,
+    tenant: TenantName<&str>,
     filter: &ListAuditEntriesRequest,
 ) -> String {
     // Prefixes are compared with SUBSTR, because SQLite's LIKE ignores case.
     let subject = "COALESCE(a.subject, '')";
-    let length = "tenant ,".len() + tenant.chars().count();
+    let length = "tenant ,".len() + tenant.display_name().chars().count();
     let prefix = "'tenant ' || CAST($1 AS TEXT)";
     let mut owner = format!("SUBSTR({subject}, 1, {length}) IN ({prefix} || ',', {prefix} || ':')");
-    if api_types::TenantName::new(tenant).is_default() {
+    if tenant.is_default() {
         owner += &format!(" OR SUBSTR({subject}, 1, 7) <> 'tenant '");
     }
     let mut all = vec![owner];

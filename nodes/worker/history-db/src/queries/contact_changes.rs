@@ -6,14 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{
-    ContactChange, ContactRecord, ContactSurvey, HistoryPagePosition, HistoryQueryTask,
-    ListContactChangesResponse,
+use api_types::{
+    TenantName,
+    v1::{
+        ContactChange, ContactRecord, ContactSurvey, HistoryPagePosition, HistoryQueryTask,
+        ListContactChangesResponse,
+    },
 };
 
 use super::{
     contact_notes, contact_search::later_columns, contact_variables, cut_page, not_migrated,
-    rows_that_fit,
+    rows_that_fit, tenant_of,
 };
 use crate::{
     Database, Error, Value,
@@ -55,7 +58,7 @@ pub(super) async fn run(
     }
     let cursor = match &task.after {
         Some(cursor) => cursor.clone(),
-        None => cursor_before(db, &task.tenant, task.from_ms).await?,
+        None => cursor_before(db, tenant_of(task), task.from_ms).await?,
     };
     let Some(mut rows) = rows_after(db, task, &cursor).await? else { return Ok((None, None)) };
     let mut has_more = cut_page(&mut rows, task).is_some();
@@ -86,7 +89,7 @@ pub(super) async fn run(
 /// Returns the cursor of the last change before a time. Position 0 is the start of the feed.
 async fn cursor_before(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     time_ms: u64,
 ) -> Result<HistoryPagePosition, Error> {
     let sql = "SELECT @columns FROM contact_changes WHERE tenant = $1 AND changed_at < $2
@@ -108,7 +111,7 @@ async fn rows_after(
         ORDER BY position LIMIT {}",
         u64::from(task.page_size) + 2
     );
-    let key = vec![task.tenant.as_str().into(), signed(cursor.change_position).into()];
+    let key = vec![tenant_of(task).into(), signed(cursor.change_position).into()];
     let mut rows: Vec<ChangeRow> = db.fetch_each(&sql, vec![key]).await?;
     rows.sort_unstable_by_key(|row| row.position);
 
@@ -125,7 +128,7 @@ async fn visible_contacts(
     rows: &[ChangeRow],
 ) -> Result<Vec<ContactRecord>, Error> {
     let ids: BTreeSet<i64> = rows.iter().map(|row| signed(row.contact_id)).collect();
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     // The concatenation and `IS TRUE` keep the planner from choosing an index other than the key.
     let mut conditions = vec!["c.tenant || '' = $1".to_owned()];
     conditions.push(format!("({}) IS TRUE", channels::is_selected("c", task.channel(), true)));

@@ -7,7 +7,7 @@ use api_types::v1::{
     HistoryQueryTask,
 };
 
-use super::contact_search::later_columns;
+use super::{contact_search::later_columns, tenant_of};
 use crate::{
     Database, Error, Value, columns::signed, statement::Statement,
     transcript_queries::contact_speech, visibility::is_contact_visible,
@@ -75,7 +75,7 @@ pub(super) async fn run(
 ) -> Result<Option<ContactRecord>, Error> {
     let is_schema_current = db.has_journal_tables().await?;
     let later = later_columns(is_schema_current);
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let call_id = statement.bind(request.call_id.as_str());
     let mut conditions = vec![format!("c.tenant = $1 AND c.call_id = {call_id}")];
     if request.contact_id != 0 {
@@ -95,7 +95,7 @@ pub(super) async fn run(
     crate::contacts::script_answers::add_answers(db, std::slice::from_mut(&mut contact)).await?;
     let id = [Value::Int(signed(contact.contact_id))];
     let call = [
-        task.tenant.as_str().into(),
+        tenant_of(task).into(),
         contact.call_id.as_str().into(),
         Value::Time(contact.started_at_ms),
     ];
@@ -104,6 +104,6 @@ pub(super) async fn run(
     let surveys = db.fetch_all(SURVEYS, &id).await?;
     let mut dispositions = db.fetch_all(DISPOSITIONS, &call).await?;
     dispositions.reverse();
-    let sms_messages = crate::sms::messages_of_call(db, &task.tenant, &contact.call_id).await?;
+    let sms_messages = crate::sms::messages_of_call(db, tenant_of(task), &contact.call_id).await?;
     Ok(Some(ContactRecord { segments, surveys, sms_messages, dispositions, variables, ..contact }))
 }

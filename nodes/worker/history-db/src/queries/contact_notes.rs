@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::ContactRecord;
+use api_types::{TenantName, v1::ContactRecord};
 
 use crate::{Database, Error, Value, statement::key_equals};
 
 sql_row! {
     struct NoteRow {
-        tenant: String,
+        tenant: TenantName,
         call_id: String,
         set_ms: u64 as Time = "set_at",
         agent: String,
@@ -16,18 +16,20 @@ sql_row! {
     }
 
     struct StartRow {
-        tenant: String,
+        tenant: TenantName,
         call_id: String,
         started_ms: u64 as Time = "started_at",
     }
 }
 
 /// A tenant and a call ID.
-type CallKey = (String, String);
+type CallKey = (TenantName, String);
 
 /// Fills in the `notes` of contacts.
 pub(super) async fn add_notes(db: &Database, contacts: &mut [ContactRecord]) -> Result<(), Error> {
-    let call_of = |contact: &ContactRecord| (contact.tenant.clone(), contact.call_id.clone());
+    let call_of = |contact: &ContactRecord| {
+        (TenantName::new(&contact.tenant).into_owned(), contact.call_id.clone())
+    };
     let select_from = |table: &str| {
         let is_call = key_equals(db.dialect(), "call_id", "$2");
         format!("SELECT @columns FROM {table} WHERE tenant = $1 AND {is_call} ORDER BY call_id")
@@ -68,5 +70,5 @@ pub(super) async fn add_notes(db: &Database, contacts: &mut [ContactRecord]) -> 
 }
 
 fn parameters<'a>(calls: impl Iterator<Item = &'a CallKey>) -> Vec<Vec<Value>> {
-    calls.map(|(tenant, call_id)| vec![tenant.as_str().into(), call_id.as_str().into()]).collect()
+    calls.map(|(tenant, call_id)| vec![tenant.into(), call_id.as_str().into()]).collect()
 }

@@ -12,6 +12,7 @@ use api_types::{
 use super::{
     cut_page,
     report_totals::Totals,
+    tenant_of,
     totals_reader::{TotalsReader, ratio},
 };
 use crate::{Database, Error};
@@ -60,7 +61,7 @@ pub(super) async fn run(
     let next = cut_page(&mut rows, task)
         .map(|last| HistoryPagePosition { name: last.name.clone(), ..Default::default() });
     let report = ContactReport {
-        tenant: task.tenant.clone(),
+        tenant: tenant_of(task).display_name().to_owned(),
         group_by: if is_daily { "day".to_owned() } else { query.subject.clone() },
         from_ms: task.from_ms,
         until_ms: task.until_ms,

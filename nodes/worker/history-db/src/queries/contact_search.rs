@@ -14,7 +14,7 @@ use api_types::v1::{
 use super::{
     cut_page,
     figure_calls::{self, LONG_CALL_MS},
-    not_migrated,
+    not_migrated, tenant_of,
 };
 use crate::{
     Database, Error, Value,
@@ -98,7 +98,7 @@ pub(super) async fn run(
 
     let mut contacts = Vec::new();
     for range in ranges {
-        let mut statement = Statement::new(db, &task.tenant);
+        let mut statement = Statement::new(db, tenant_of(task));
         let rows = page_of_range(&mut statement, task, query, &filter, &range, has_results);
         let sql = format!("SELECT c.@columns, {} FROM {rows}", later_columns(has_results));
         contacts.extend(statement.fetch_all::<ContactRecord>(&sql).await?);

@@ -11,7 +11,7 @@ use api_types::v1::{
     ListMissedRecordingsResponse, MissedRecording,
 };
 
-use super::{contact_search::has_contact_participant, cut_page};
+use super::{contact_search::has_contact_participant, cut_page, tenant_of};
 use crate::{
     Database, Error,
     columns::unsigned,
@@ -117,7 +117,7 @@ async fn find_calls(
     task: &HistoryQueryTask,
     filter: &ListMissedRecordingsRequest,
 ) -> Result<Vec<CallKey>, Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let mut of_contact = vec!["c.recording_missed_reason IS NOT NULL".to_owned()];
     let mut of_recording = vec![IS_INCOMPLETE.to_owned()];
 
@@ -170,7 +170,7 @@ async fn add_contacts(
     call_ids: &[String],
     calls: &mut BTreeMap<CallKey, MissedRecording>,
 ) -> Result<(), Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let call_ids = statement.bind_list(call_ids);
     let is_visible = is_contact_visible(&mut statement, task.visibility.as_ref());
     let sql = format!(
@@ -194,7 +194,7 @@ async fn add_recordings(
     call_ids: &[String],
     calls: &mut BTreeMap<CallKey, MissedRecording>,
 ) -> Result<(), Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let call_ids = statement.bind_list(call_ids);
     let is_visible =
         task.visibility.as_ref().map(|visible| is_recording_visible(&mut statement, visible, "r"));

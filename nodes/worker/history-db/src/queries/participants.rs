@@ -26,7 +26,7 @@ pub(super) async fn insert(tx: &mut Transaction, contacts: &[NewContact<'_>]) ->
             rows.push(vec![
                 ("contact_id", contact.contact_id.into()),
                 ("started_at", Value::Time(contact.call.offered_ms)),
-                ("tenant", contact.tenant.as_str().into()),
+                ("tenant", contact.tenant.as_ref().into()),
                 ("kind", kind.into()),
                 ("name", name.into()),
             ]);

@@ -13,6 +13,7 @@ use api_types::v1::{
 use super::{
     cut_page, not_migrated,
     report_totals::Totals,
+    tenant_of,
     totals_reader::{TotalsReader, ratio},
 };
 use crate::{Database, Error, value::DAY_MS};
@@ -50,7 +51,7 @@ pub(super) async fn run(
         total.add(&part.totals);
     }
     let report = PerformanceReport {
-        tenant: task.tenant.clone(),
+        tenant: tenant_of(task).display_name().to_owned(),
         from_ms,
         until_ms,
         rows,

@@ -16,6 +16,7 @@ mod series_rows;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
+    TenantName,
     call_statistics::INTERVAL_MS,
     number_key,
     v1::{CallOutcome, CallPart, CallRecord, Channel},
@@ -109,11 +110,11 @@ sql_row! {
         is_series_answered: bool,
     }
 
-    struct LastCallRow: Encode { tenant: String, caller_key: String, call: LastCall }
+    struct LastCallRow: Encode { tenant: TenantName, caller_key: String, call: LastCall }
 }
 
 /// The key of a row of `contact_totals`: tenant, subject, span, start and name.
-type TotalsKey<'a> = (&'a str, &'static str, u64, u64, String);
+type TotalsKey<'a> = (TenantName<&'a str>, &'static str, u64, u64, String);
 
 /// The changes that one batch makes in one channel.
 #[derive(Default)]
@@ -124,7 +125,7 @@ struct Batch<'a> {
     totals: BTreeMap<TotalsKey<'a>, Totals>,
     series: SeriesRows,
     /// The last calls of the batch's callers, by tenant and phone number.
-    last_calls: BTreeMap<(String, String), LastCall>,
+    last_calls: BTreeMap<(TenantName, String), LastCall>,
 }
 
 /// Returns the value of the column `subject` for a channel's tenant, queues, agents or teams.
@@ -187,7 +188,7 @@ pub(crate) async fn add_scores(
 /// Deletes some of a tenant's expired totals and last calls. Returns true if more may remain.
 pub(crate) async fn expire(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<bool, Error> {
     let params = [tenant.into(), Value::Int(signed(before_ms))];
@@ -244,9 +245,10 @@ impl Totals {
 }
 
 impl<'a> Batch<'a> {
-    fn add_contact(&mut self, contact: &'a NewContact<'_>, caller: Option<(String, String)>) {
-        let (tenant, call, parts) =
-            (contact.tenant.as_str(), contact.call, agent_parts(contact.call));
+    fn add_contact(&mut self, contact: &'a NewContact<'_>, caller: Option<(TenantName, String)>) {
+        let tenant = contact.tenant.as_ref();
+        let call = contact.call;
+        let parts = agent_parts(call);
         let has_visits = self.has_visits;
         let attribution_for = |part: Option<&&CallPart>| Attribution {
             started_ms: stored_ms(call.offered_ms),
@@ -283,8 +285,8 @@ impl<'a> Batch<'a> {
     /// Makes a call its caller's last one, and returns what the call counts as.
     fn add_to_series(
         &mut self,
-        tenant: &'a str,
-        caller: (String, String),
+        tenant: TenantName<&'a str>,
+        caller: (TenantName, String),
         attribution: &Attribution,
         is_answered: bool,
     ) -> Counters {
@@ -320,10 +322,15 @@ impl<'a> Batch<'a> {
         counts
     }
 
-    fn count_call(&mut self, tenant: &'a str, attribution: &Attribution, calls: Counters) {
+    fn count_call(
+        &mut self,
+        tenant: TenantName<&'a str>,
+        attribution: &Attribution,
+        calls: Counters,
+    ) {
         let Attribution { started_ms, queue, agent, team } = attribution;
         let names = [
-            ("tenant", tenant),
+            ("tenant", tenant.display_name()),
             ("queue", queue.as_str()),
             ("agent", agent.as_str()),
             ("team", team.as_str()),
@@ -334,7 +341,7 @@ impl<'a> Batch<'a> {
     /// Adds counters to the totals of each subject that has a name.
     fn count(
         &mut self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         names: &[(&'static str, &str)],
         at_ms: u64,
         counts: &Totals,

@@ -7,7 +7,10 @@ use api_types::{
     v1::{Channel, HistoryQueryTask},
 };
 
-use super::report_totals::{Counters, MessageCounters, Totals, VisitCounters, stored_subject};
+use super::{
+    report_totals::{Counters, MessageCounters, Totals, VisitCounters, stored_subject},
+    tenant_of,
+};
 use crate::{
     Database, Error,
     columns::signed,
@@ -89,7 +92,7 @@ impl TotalsReader<'_> {
         period: Range<u64>,
         start: &str,
     ) -> Result<Vec<GroupTotals>, Error> {
-        let mut statement = Statement::new(self.db, &self.task.tenant);
+        let mut statement = Statement::new(self.db, tenant_of(self.task));
         let mut conditions = format!(
             "tenant = $1 AND subject = {} AND span_ms = {span_ms} AND start_ms >= {} AND start_ms < {}",
             statement.bind(stored_subject(channel, self.subject)),

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use api_types::{
+    TenantName,
     erasure::is_external_party,
     v1::{
         RecordingGap, RecordingManifest, RecordingRecord, RecordingSpan, WebhookSubscription,
@@ -110,13 +111,13 @@ impl IndexRow {
         format!("SELECT @columns, {} AS teams FROM {TABLES}", teams::as_json(dialect))
     }
 
-    fn into_recording(self, tenant: &str, id: u64) -> IndexedRecording {
+    fn into_recording(self, tenant: TenantName<&str>, id: u64) -> IndexedRecording {
         let Self { mut manifest, .. } = self;
         let hold = LegalHold::of(&manifest);
         let entry = match &mut manifest.record {
             Some(record) => {
                 record.recording = id;
-                tenant.clone_into(&mut manifest.tenant);
+                tenant.display_name().clone_into(&mut manifest.tenant);
                 manifest.ended_at_ms = self.audio_ended_ms;
                 IndexEntry::Stored(Box::new(manifest))
             }
@@ -158,7 +159,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn indexed_recording(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         id: u64,
     ) -> Result<IndexedRecording, Error> {
         let sql = IndexRow::select(self.dialect());
@@ -174,7 +175,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn adopt_manifest(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         seen: &IndexedRecording,
         manifest: &RecordingManifest,
         webhooks: &[WebhookSubscription],
@@ -217,7 +218,7 @@ impl Database {
 
     /// Deletes a recording that has a deletion marker in the store, even if it has a legal hold.
     #[async_macros::boxed]
-    pub async fn adopt_deletion(&self, tenant: &str, id: u64) -> Result<(), Error> {
+    pub async fn adopt_deletion(&self, tenant: TenantName<&str>, id: u64) -> Result<(), Error> {
         let mut tx = self.begin_for(tenant).await?;
         delete(&mut tx, tenant, &[id]).await?;
         tx.commit().await
@@ -227,7 +228,7 @@ impl Database {
 /// Writes the rows that the shard's records would have written, unless the index has better ones.
 async fn adopt_record(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     seen: &IndexedRecording,
     manifest: &RecordingManifest,
 ) -> Result<(), Error> {

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
+    TenantName,
     erasure::callback_number,
     number_key,
     v1::{Record, record::Kind},
@@ -16,7 +17,7 @@ use crate::{Error, Transaction, Value, columns, statement::with_key};
 
 sql_row! {
     struct CallbackRecording {
-        tenant: String,
+        tenant: TenantName,
         id: u64 as Hex = "recording_id",
         started_ms: u64 as Time = "started_at",
         is_ready: bool = "state = 'ready'",
@@ -40,10 +41,10 @@ pub(crate) async fn store_callbacks(tx: &mut Transaction, records: &[Record]) ->
 
     let sql = "SELECT @columns FROM stored_recordings
         WHERE tenant = $1 AND call_id BETWEEN $2 AND $2 AND call_started_at = $3 ORDER BY call_id";
-    let (mut rows, mut ready) = (Vec::new(), BTreeMap::<String, BTreeSet<u64>>::new());
+    let (mut rows, mut ready) = (Vec::new(), BTreeMap::<TenantName, BTreeSet<u64>>::new());
     for recording in tx.fetch_each(sql, callbacks).await? {
         let CallbackRecording { tenant, id, started_ms, is_ready, number_key } = recording;
-        rows.push(participant_row(&tenant, id, started_ms, "callback", number_key));
+        rows.push(participant_row(tenant.as_ref(), id, started_ms, "callback", number_key));
         if is_ready {
             ready.entry(tenant).or_default().insert(id);
         }
@@ -51,7 +52,7 @@ pub(crate) async fn store_callbacks(tx: &mut Transaction, records: &[Record]) ->
     tx.insert("recording_participants", rows, "ON CONFLICT DO NOTHING").await?;
 
     for (tenant, ids) in ready {
-        manifest_jobs::queue_sync(tx, &tenant, &Vec::from_iter(ids)).await?;
+        manifest_jobs::queue_sync(tx, tenant.as_ref(), &Vec::from_iter(ids)).await?;
     }
     Ok(())
 }
@@ -59,7 +60,7 @@ pub(crate) async fn store_callbacks(tx: &mut Transaction, records: &[Record]) ->
 /// Adds the number to a recording that has a row.
 pub(super) async fn store(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     number: &str,
 ) -> Result<(), Error> {

@@ -1,7 +1,7 @@
 //! Carries out an erasure when the scoped hold or the minimum retention period that blocked it has
 //! ended. Releasing a recording's own hold does so at once, and needs no row here.
 
-use api_types::v1::RecordingProgress;
+use api_types::{TenantName, v1::RecordingProgress};
 
 use super::{deletion::delete_if_unwanted, manifest_jobs, protection, retention::record_expiry};
 use crate::{
@@ -25,7 +25,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn resume_erasures(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         cursor: &str,
         now_ms: u64,
     ) -> Result<RecordingProgress, Error> {
@@ -71,7 +71,11 @@ impl Database {
 }
 
 /// Remembers that these recordings wait for their erasure.
-pub(super) async fn add(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
+pub(super) async fn add(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    ids: &[u64],
+) -> Result<(), Error> {
     debug_assert!(ids.is_empty() || tx.has_journal_tables(), "only schema version 2 defers");
     let rows = ids.iter().map(|id| recording_values(tenant, *id, [])).collect();
     tx.insert("deferred_erasures", rows, "ON CONFLICT DO NOTHING").await?;
@@ -80,7 +84,11 @@ pub(super) async fn add(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Resu
 }
 
 /// Forgets the deferred erasures of these recordings.
-pub(super) async fn remove(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
+pub(super) async fn remove(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    ids: &[u64],
+) -> Result<(), Error> {
     if ids.is_empty() || !tx.has_journal_tables() {
         return Ok(());
     }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use api_types::{
+    TenantName,
     erasure::is_external_party,
     v1::{
         CallRecording, ErasedCall, ErasedHistory, HistoryVisibility, RecordingSpan, journal_change,
@@ -71,7 +72,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn delete_recording(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         id: u64,
     ) -> Result<Option<CallRecording>, Error> {
@@ -108,7 +109,7 @@ impl Database {
 /// Carries out a refusal of consent and the stored erasures, unless something keeps the recording.
 pub(super) async fn delete_if_unwanted(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     id: u64,
     now_ms: u64,
 ) -> Result<(), Error> {
@@ -126,7 +127,7 @@ pub(super) async fn delete_if_unwanted(
     }
 
     let erasures = stored_erasures(tx, BTreeSet::from([row.call])).await?;
-    let own = erasures.into_iter().filter(|(owner, _)| owner == tenant);
+    let own = erasures.into_iter().filter(|(owner, _)| owner.as_ref() == tenant);
     let calls: Vec<ErasedCall> = own.map(|(_, call)| call).collect();
     let mut affected = affected_recordings(tx, tenant, &calls).await?;
     affected.retain(|(recording, _)| recording.id == id);
@@ -136,7 +137,7 @@ pub(super) async fn delete_if_unwanted(
 /// Returns the recordings of all calls with this ID.
 pub(crate) async fn recordings_of_call(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     call: u64,
 ) -> Result<Vec<CallRecordingRow>, Error> {
     db.fetch_all(OF_CALL, &[tenant.into(), columns::call_id(call).into()]).await
@@ -146,7 +147,7 @@ pub(crate) async fn recordings_of_call(
 /// the numbers of its external parties. The transaction must hold the tenant's lock.
 pub(crate) async fn erase(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), Error> {
     let affected = affected_recordings(tx, tenant, calls).await?;
@@ -156,7 +157,7 @@ pub(crate) async fn erase(
 /// Returns what [`erase`] would delete and what it would keep.
 pub(crate) async fn preview_erasure(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<ErasedHistory, Error> {
     // A transaction would start the journal of a tenant that has no data, and a search changes nothing.
@@ -183,7 +184,7 @@ pub(crate) async fn preview_erasure(
 /// Returns the recordings that erasing the calls changes. The flag is true if one loses its audio.
 async fn affected_recordings(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<Vec<(CallRecordingRow, bool)>, Error> {
     let ids: BTreeSet<u64> = calls.iter().map(|erased| erased.call).collect();
@@ -200,7 +201,7 @@ async fn affected_recordings(
 /// Erases the results of [`affected_recordings`], or defers that while something keeps them.
 async fn erase_recordings(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     mut affected: Vec<(CallRecordingRow, bool)>,
     now_ms: u64,
 ) -> Result<(), Error> {
@@ -227,7 +228,11 @@ async fn erase_recordings(
 
 /// Deletes recordings whatever keeps them. One that has no row yet never gets one. The transaction
 /// must hold the tenant's lock.
-pub(crate) async fn delete(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
+pub(crate) async fn delete(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    ids: &[u64],
+) -> Result<(), Error> {
     if ids.is_empty() {
         return Ok(());
     }
@@ -249,7 +254,7 @@ pub(crate) async fn delete(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> R
 /// Records the start of a deleted recording that had no row, and queues its deletion marker.
 pub(super) async fn locate_deleted(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     id: u64,
     started_at_ms: u64,
 ) -> Result<(), Error> {
@@ -265,7 +270,11 @@ pub(super) async fn locate_deleted(
 }
 
 /// Keeps late records from bringing the recordings back, and queues their deletion markers.
-async fn remember_deletion(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
+async fn remember_deletion(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    ids: &[u64],
+) -> Result<(), Error> {
     let deleted = ("deleted_ms", columns::duration(system_time_ms()));
     let rows = ids.iter().map(|id| recording_values(tenant, *id, [deleted.clone()])).collect();
     tx.insert("deleted_recordings", rows, "ON CONFLICT DO NOTHING").await?;
@@ -292,7 +301,7 @@ async fn remember_deletion(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> R
 /// Removes the numbers of external parties from a recording, its transcript and its manifest.
 pub(super) async fn remove_external_parties(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     id: u64,
 ) -> Result<(), Error> {
     const KEY: &str = "tenant = $1 AND recording_id = $2";

@@ -1,7 +1,10 @@
 //! Stores and reads the stopped, paused and one-way time of recordings, which their timelines give.
 //! The columns exist from schema version 2.
 
-use api_types::v1::{CallRecording, RecordingRecord, RecordingSpan, RecordingSpanKind};
+use api_types::{
+    TenantName,
+    v1::{CallRecording, RecordingRecord, RecordingSpan, RecordingSpanKind},
+};
 
 use super::AssembledFile;
 use crate::{
@@ -33,7 +36,7 @@ pub(super) fn pause_columns(record: &RecordingRecord) -> [(&'static str, Value);
 /// Stores the one-way time of a recording's file.
 pub(super) async fn store_one_way(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     assembled: &AssembledFile,
 ) -> Result<(), Error> {
     if !tx.has_journal_tables() {
@@ -50,7 +53,7 @@ pub(super) async fn store_one_way(
 /// Fills in the durations of a tenant's recordings, as far as they are known.
 pub(super) async fn add_to(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &mut [CallRecording],
 ) -> Result<(), Error> {
     if recordings.is_empty() || !db.has_journal_tables().await? {

@@ -4,9 +4,12 @@
 //! that job, so a file that was never published is deleted whatever becomes of its writer, unless
 //! it has a manifest by which it is adopted.
 
-use api_types::v1::{
-    HistoryVisibility, RecordingGap, RecordingRecord, RecordingSpan, RecordingSpanKind,
-    WebhookSubscription, WrappedDataKey,
+use api_types::{
+    TenantName,
+    v1::{
+        HistoryVisibility, RecordingGap, RecordingRecord, RecordingSpan, RecordingSpanKind,
+        WebhookSubscription, WrappedDataKey,
+    },
 };
 use serde_json::json;
 
@@ -131,7 +134,7 @@ impl AssembledFile {
 
 impl FileKey {
     /// Returns the tenant, the recording, the name and the three columns of the key.
-    fn params(&self, tenant: &str) -> Vec<Value> {
+    fn params(&self, tenant: TenantName<&str>) -> Vec<Value> {
         let others = [
             self.name.as_str().into(),
             i64::from(self.key.key_version).into(),
@@ -151,7 +154,7 @@ impl Database {
                 AND t.recording_id = r.recording_id
             WHERE r.tenant = $1 AND r.recording_id = $2";
         let mut rows: Vec<AssemblyRow> =
-            self.fetch_by_key(sql, &with_key(&job.tenant, job.recording, [])).await?;
+            self.fetch_by_key(sql, &with_key(job.tenant.as_ref(), job.recording, [])).await?;
         Ok(rows.pop().map(|row| AssemblyInput {
             record: RecordingRecord {
                 recording: job.recording,
@@ -175,11 +178,11 @@ impl Database {
         expires_ms: u64,
         now_ms: u64,
     ) -> Result<bool, Error> {
-        let mut tx = self.begin_for(&job.tenant).await?.with_cached_plans();
+        let mut tx = self.begin_for(job.tenant.as_ref()).await?.with_cached_plans();
         if !jobs::renew(&mut tx, job, now_ms).await? {
             return tx.rollback().await.map(|()| false);
         }
-        let key = with_key(&job.tenant, job.recording, []);
+        let key = with_key(job.tenant.as_ref(), job.recording, []);
         let failing =
             "tenant = $1 AND recording_id = $2 AND kind || '' = 'delete_file' AND attempts > 1";
         let count =
@@ -190,7 +193,7 @@ impl Database {
             tx.delete_some("recording_jobs", &newest, &key, excess).await?;
         }
         let deletion = NewJob::for_file(job.recording, name, expires_ms);
-        jobs::replace(&mut tx, &job.tenant, vec![deletion]).await?;
+        jobs::replace(&mut tx, job.tenant.as_ref(), vec![deletion]).await?;
         tx.commit().await.map(|()| true)
     }
 
@@ -206,7 +209,8 @@ impl Database {
         webhooks: &[WebhookSubscription],
         now_ms: u64,
     ) -> Result<bool, Error> {
-        let (tenant, object) = (job.tenant.as_str(), &assembled.file.object);
+        let tenant = job.tenant.as_ref();
+        let object = &assembled.file.object;
         let mut tx = self.begin_for(tenant).await?.with_cached_plans();
         // A deletion that has ever been claimed may have removed the file.
         let cancel = "DELETE FROM recording_jobs
@@ -234,7 +238,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn recording_file(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         recording: u64,
     ) -> Result<Option<StoredFile>, Error> {
@@ -253,7 +257,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn outdated_data_keys(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         version: u32,
         after: Option<&FileKey>,
         limit: usize,
@@ -274,7 +278,11 @@ impl Database {
 
     /// Stores data keys that have been wrapped again, except for files that have been replaced.
     #[async_macros::boxed]
-    pub async fn replace_data_keys(&self, tenant: &str, files: &[FileKey]) -> Result<(), Error> {
+    pub async fn replace_data_keys(
+        &self,
+        tenant: TenantName<&str>,
+        files: &[FileKey],
+    ) -> Result<(), Error> {
         let sql = "UPDATE recording_files
             SET key_version = $4, ephemeral_public_key = $5, wrapped_key = $6
             WHERE tenant = $1 AND recording_id = $2 AND name = $3 AND key_version + 0 < $4";
@@ -289,7 +297,7 @@ impl Database {
 /// Deletes the data keys of recordings, and queues the deletion of their files.
 pub(super) async fn remove(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
 ) -> Result<(), Error> {
     let sql = format!(
@@ -304,7 +312,7 @@ pub(super) async fn remove(
 /// Replaces the data key of a recording's file.
 pub(super) async fn replace_key(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     file: &FileKey,
 ) -> Result<(), Error> {
     let sql =
@@ -316,7 +324,7 @@ pub(super) async fn replace_key(
 /// Makes a file the recording's audio, in place of any earlier one.
 pub(super) async fn set_file(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     assembled: &AssembledFile,
 ) -> Result<(), Error> {
     let StoredFile { object, size_bytes, sha256 } = &assembled.file;
@@ -346,7 +354,7 @@ pub(super) async fn set_file(
 /// Queues the webhook event `recording.ready` and the transcript, if the recording exists.
 pub(super) async fn announce_ready(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     assembled: &AssembledFile,
     webhooks: &[WebhookSubscription],
     now_ms: u64,

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
-    number_key,
+    TenantName, number_key,
     v1::{Record, RecordingRecord, record::Kind},
 };
 
@@ -84,7 +84,7 @@ pub(crate) async fn store(
     records: &[Record],
     teams: &AgentTeams<'_>,
 ) -> Result<(), Error> {
-    let mut tenants = BTreeMap::<String, BTreeMap<u64, &RecordingRecord>>::new();
+    let mut tenants = BTreeMap::<TenantName, BTreeMap<u64, &RecordingRecord>>::new();
     for record in records {
         let Some(Kind::Recording(recording)) = &record.kind else { continue };
         let of_tenant = tenants.entry(columns::tenant(record)).or_default();
@@ -94,14 +94,14 @@ pub(crate) async fn store(
         }
     }
     for (tenant, recordings) in &tenants {
-        store_tenant(tx, tenant, recordings, teams).await?;
+        store_tenant(tx, tenant.as_ref(), recordings, teams).await?;
     }
     Ok(())
 }
 
 async fn store_tenant(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &BTreeMap<u64, &RecordingRecord>,
     agent_teams: &AgentTeams<'_>,
 ) -> Result<(), Error> {
@@ -109,7 +109,7 @@ async fn store_tenant(
     let erasures = stored_erasures(tx, recordings.values().map(|it| it.call).collect()).await?;
     let is_erased = |record: &RecordingRecord| {
         erasures.iter().any(|(owner, erased)| {
-            owner == tenant && erases_audio(erased, record.call, record.call_started_at_ms)
+            owner.as_ref() == tenant && erases_audio(erased, record.call, record.call_started_at_ms)
         })
     };
     // After a rewind, the journal may have restored a hold before the recording's row.
@@ -183,7 +183,7 @@ async fn store_tenant(
 /// the minimum retention period, so such a deletion is audited.
 async fn delete_unwanted(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &BTreeMap<u64, &RecordingRecord>,
     ids: &[u64],
 ) -> Result<(), Error> {
@@ -202,7 +202,7 @@ async fn delete_unwanted(
 
 async fn read_known(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     ids: Vec<u64>,
 ) -> Result<BTreeMap<u64, Known>, Error> {
     let sql = "SELECT * FROM (SELECT r.recording_id AS id, FALSE AS is_deleted, r.has_end_record,
@@ -233,7 +233,7 @@ async fn read_known(
 /// Writes the rows of recordings that are new, or whose end has been reported.
 pub(super) async fn write_rows(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     writes: &[RecordingWrite<'_>],
 ) -> Result<(), Error> {
     let (mut new_rows, mut other_rows, mut timelines) = (Vec::new(), Vec::new(), Vec::new());
@@ -262,7 +262,7 @@ pub(super) async fn write_rows(
     participants::replace(tx, tenant, writes).await
 }
 
-fn recording_row(tenant: &str, record: &RecordingRecord) -> NamedValues {
+fn recording_row(tenant: TenantName<&str>, record: &RecordingRecord) -> NamedValues {
     let started_ms = stored_ms(record.started_at_ms);
     let ended_ms = is_end(record).then(|| stored_ms(record.ended_at_ms).max(started_ms));
     let caller =

@@ -10,6 +10,8 @@
 //! and the ordinary ends of short jobs therefore do without it. They cannot deadlock, because a claim
 //! never waits for a row, and such an end changes only one.
 
+use api_types::TenantName;
+
 use crate::{
     Database, Dialect, Error, Transaction, Value, columns, row,
     statement::{distinct_values, with_key},
@@ -54,7 +56,7 @@ sql_row! {
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct Job {
         /// The tenant's name.
-        pub tenant: String,
+        pub tenant: TenantName,
         /// The recording's ID.
         pub recording: u64 as Hex = "recording_id",
         /// What to do.
@@ -100,7 +102,7 @@ pub enum JobOutcome {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DueJobs {
     /// The tenants that have a due job.
-    pub tenants: Vec<String>,
+    pub tenants: Vec<TenantName>,
     /// The number of recordings that have ended but are not ready.
     pub backlog: u64,
     /// The earliest end among them, or 0.
@@ -176,7 +178,7 @@ impl Job {
     /// Returns the parameters of [`FENCE`], followed by others.
     fn fence<const N: usize>(&self, others: [Value; N]) -> Vec<Value> {
         let identity = [self.file.as_str().into(), self.kind.name().into(), self.lease.into()];
-        let mut params = with_key(&self.tenant, self.recording, identity);
+        let mut params = with_key(self.tenant.as_ref(), self.recording, identity);
         params.extend(others);
         params
     }
@@ -223,7 +225,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn claim_recording_jobs(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         kinds: &[JobKind],
         limit: usize,
         now_ms: u64,
@@ -264,7 +266,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn call_of_recording_job(&self, job: &Job) -> Result<u64, Error> {
         let sql = "SELECT @columns FROM stored_recordings WHERE tenant = $1 AND recording_id = $2";
-        let key = with_key(&job.tenant, job.recording, []);
+        let key = with_key(job.tenant.as_ref(), job.recording, []);
         let found: Vec<RecordedCall> = self.fetch_by_key(sql, &key).await?;
         Ok(found.first().map_or(0, |recording| recording.call_id))
     }
@@ -290,7 +292,7 @@ impl Database {
         let has_failed =
             job.attempts > 1 || matches!(outcome, JobOutcome::Again { error: Some(_), .. });
         let tx = match job.kind == JobKind::Assemble || has_failed {
-            true => self.begin_for(&job.tenant).await?,
+            true => self.begin_for(job.tenant.as_ref()).await?,
             false => self.begin().await?,
         };
 
@@ -304,7 +306,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn queue_shared_object_deletion(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         due_ms: u64,
     ) -> Result<(), Error> {
         let kind = JobKind::DeleteSharedObjects;
@@ -319,7 +321,11 @@ impl Database {
     /// Takes the recordings that have chunks in the store, and queues the deletion of the chunks
     /// that no job looks after.
     #[async_macros::boxed]
-    pub async fn queue_stray_chunks(&self, tenant: &str, recordings: &[u64]) -> Result<(), Error> {
+    pub async fn queue_stray_chunks(
+        &self,
+        tenant: TenantName<&str>,
+        recordings: &[u64],
+    ) -> Result<(), Error> {
         let sql = "SELECT @columns,
                 EXISTS (SELECT 1 FROM stored_recordings WHERE tenant = $1 AND recording_id = $2)
                 OR EXISTS (SELECT 1 FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2)
@@ -345,7 +351,7 @@ impl Database {
 /// Queues jobs in place of any that exist for the same chunks or file.
 pub(super) async fn replace(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     jobs: Vec<NewJob>,
 ) -> Result<(), Error> {
     let suffix = format!(
@@ -401,7 +407,7 @@ pub(super) async fn end(
         let sql = "UPDATE stored_recordings SET job_error = NULLIF($3, '')
             WHERE tenant = $1 AND recording_id = $2 AND COALESCE(job_error, '') <> $3";
         let error = columns::stored_text(error.unwrap_or_default());
-        tx.execute(sql, &with_key(&job.tenant, job.recording, [error.into()])).await?;
+        tx.execute(sql, &with_key(job.tenant.as_ref(), job.recording, [error.into()])).await?;
     }
     Ok(true)
 }

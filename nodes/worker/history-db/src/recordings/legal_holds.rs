@@ -4,9 +4,12 @@
 //! all of its reasons as one text, with one per line, which the previous release reads as one hold.
 //! Every change carries its time, so the latest one wins whichever of them is out of date.
 
-use api_types::v1::{
-    CallRecording, HistoryVisibility, JournalLegalHold, LegalHoldChange, RecordingManifest,
-    journal_change,
+use api_types::{
+    TenantName,
+    v1::{
+        CallRecording, HistoryVisibility, JournalLegalHold, LegalHoldChange, RecordingManifest,
+        journal_change,
+    },
 };
 
 use super::{deletion::delete_if_unwanted, manifest_jobs, protection};
@@ -49,7 +52,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn set_legal_hold(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         change: &LegalHoldChange,
     ) -> Result<Option<CallRecording>, Error> {
@@ -66,7 +69,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn release_legal_hold(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         change: &LegalHoldChange,
     ) -> Result<Option<(CallRecording, String)>, Error> {
@@ -76,7 +79,7 @@ impl Database {
     /// Lets `edit` change a recording's reasons. It returns the reason that it added or removed.
     async fn change_holds(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         change: &LegalHoldChange,
         edit: fn(&mut Vec<String>, &str) -> Result<String, String>,
@@ -157,7 +160,7 @@ fn remove_reason(reasons: &mut Vec<String>, reason: &str) -> Result<String, Stri
 /// has no row yet, the change is remembered for it.
 pub(crate) async fn replay_legal_hold(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     change: &JournalLegalHold,
 ) -> Result<(), Error> {
     let previous = remembered(tx, tenant, &[change.recording]).await?.pop();
@@ -171,7 +174,7 @@ pub(crate) async fn replay_legal_hold(
 /// Returns the latest change for those of the recordings that have had one.
 pub(super) async fn remembered(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
 ) -> Result<Vec<(u64, LegalHold)>, Error> {
     if !tx.has_journal_tables() {
@@ -186,7 +189,7 @@ pub(super) async fn remembered(
 /// Stores the holds of a recording, even if it has no row.
 pub(super) async fn store(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     hold: &LegalHold,
 ) -> Result<(), Error> {
@@ -204,7 +207,7 @@ pub(super) async fn store(
 /// Stores the holds of a recording, with their consequences.
 async fn apply(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     hold: &LegalHold,
 ) -> Result<(), Error> {

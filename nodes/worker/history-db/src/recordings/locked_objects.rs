@@ -1,5 +1,7 @@
 //! Keeps track of the objects that should be deleted, but that S3 Object Lock still protects.
 
+use api_types::TenantName;
+
 use super::{Job, JobState, jobs::NewJob, manifest_jobs};
 use crate::{Database, Error, row};
 
@@ -28,7 +30,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn queue_locked_file(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         recording: u64,
         file: &str,
     ) -> Result<(), Error> {
@@ -40,7 +42,7 @@ impl Database {
     }
 
     /// Counts the recordings with a job that waits for the end of a lock.
-    pub(super) async fn locked_recordings(&self, tenant: &str) -> Result<u64, Error> {
+    pub(super) async fn locked_recordings(&self, tenant: TenantName<&str>) -> Result<u64, Error> {
         let sql = "SELECT COUNT(DISTINCT recording_id) FROM recording_jobs
             WHERE tenant = $1 AND fingerprint = $2";
         self.fetch_one(sql, &[tenant.into(), LOCKED.into()]).await

@@ -2,13 +2,13 @@
 //!
 //! Before schema version 2, the store has no such objects and nothing is queued.
 
-use api_types::v1::TenantRecordingStatus;
+use api_types::{TenantName, v1::TenantRecordingStatus};
 
 use super::{
     JobKind,
     jobs::{self, JobKey, NewJob},
 };
-use crate::{Database, Error, Transaction, Value, columns, statement::with_key};
+use crate::{Database, Error, Transaction, columns, statement::with_key};
 
 /// The most jobs that one step of a refresh queues. The next step waits until fewer remain.
 const BATCH_ROWS: usize = if cfg!(test) { 2 } else { 1_000 };
@@ -34,7 +34,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn refresh_manifests(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         key_fingerprint: &str,
     ) -> Result<bool, Error> {
         let mut tx = self.begin_for(tenant).await?;
@@ -83,7 +83,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn recording_status(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         key_fingerprint: &str,
     ) -> Result<TenantRecordingStatus, Error> {
         // The progress is read first, so that a batch which is queued meanwhile is not missed.
@@ -103,7 +103,7 @@ impl Database {
         let sql = format!("SELECT @columns FROM ({pending}) pending");
         let counts = self.fetch_one(&sql, &params).await?;
         Ok(TenantRecordingStatus {
-            tenant: tenant.to_owned(),
+            tenant: tenant.display_name().to_owned(),
             locked_recordings: self.locked_recordings(tenant).await?,
             ..counts
         })
@@ -114,12 +114,12 @@ impl Database {
     #[async_macros::boxed]
     pub async fn pending_recording_erasures(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
     ) -> Result<Vec<(u64, String)>, Error> {
         let sql = "SELECT @columns FROM recording_jobs
             WHERE tenant = $1 AND kind = $2 AND file IN ($3, $4)";
         let kind = JobKind::SyncManifest.name();
-        let params = [tenant, kind, ERASED_AUDIO, ERASED_PARTIES].map(Value::from);
+        let params = [tenant.into(), kind.into(), ERASED_AUDIO.into(), ERASED_PARTIES.into()];
         let rows: Vec<JobKey> = self.fetch_all(sql, &params).await?;
         Ok(rows.into_iter().map(|job| (job.recording, job.file)).collect())
     }
@@ -128,7 +128,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn finish_recording_erasures(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         erasures: &[(u64, String)],
     ) -> Result<(), Error> {
         let sql =
@@ -142,7 +142,7 @@ impl Database {
 
     /// Returns true if the tenant's retention must delete nothing until `cordctl database resume`.
     #[async_macros::boxed]
-    pub async fn is_retention_suspended(&self, tenant: &str) -> Result<bool, Error> {
+    pub async fn is_retention_suspended(&self, tenant: TenantName<&str>) -> Result<bool, Error> {
         let tx = self.begin_for(tenant).await?;
         let is_suspended = tx.is_suspended(tenant);
         tx.rollback().await.map(|()| is_suspended)
@@ -152,7 +152,7 @@ impl Database {
 /// Queues the jobs that carry changes of these recordings to the store.
 pub(super) async fn queue_sync(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
 ) -> Result<(), Error> {
     queue_named(tx, tenant, recordings, SYNC).await
@@ -161,7 +161,7 @@ pub(super) async fn queue_sync(
 /// Queues jobs like [`queue_sync`], under another name.
 pub(super) async fn queue_named(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
     name: &str,
 ) -> Result<(), Error> {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
+
 use super::ingest::RecordingWrite;
 use crate::{
     Error, Transaction, Value,
@@ -24,7 +26,7 @@ sql_row! {
 /// start, so only the differences are written.
 pub(super) async fn replace(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     writes: &[RecordingWrite<'_>],
 ) -> Result<(), Error> {
     let sql = format!(
@@ -66,7 +68,7 @@ pub(super) async fn replace(
 
 /// Returns a row of `recording_participants`.
 pub(super) fn participant_row(
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     started_ms: u64,
     kind: &str,

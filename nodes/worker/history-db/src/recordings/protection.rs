@@ -3,7 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{CallRecording, RecordingLegalHold, RetainedRecording};
+use api_types::{
+    TenantName,
+    v1::{CallRecording, RecordingLegalHold, RetainedRecording},
+};
 
 use super::scoped_holds;
 use crate::{Database, Error, Transaction, statement::hex_id_list, value::DAY_MS};
@@ -21,7 +24,7 @@ impl Database {
     /// Lists all holds of recordings whose field `legal_hold` still has the value of their column.
     pub(super) async fn add_legal_holds(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         recordings: &mut [CallRecording],
     ) -> Result<(), Error> {
         let ids: Vec<u64> = recordings.iter().map(|recording| recording.id).collect();
@@ -38,7 +41,7 @@ impl Database {
 /// Returns those of the recordings that something keeps. The transaction must hold the tenant's lock.
 pub(super) async fn kept(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
     now_ms: u64,
 ) -> Result<BTreeMap<u64, RetainedRecording>, Error> {
@@ -71,7 +74,10 @@ pub(super) async fn kept(
 
 /// Returns true if the tenant has a scoped hold or a minimum retention period. Whether they keep a
 /// recording is known only when its row has all of its queues and agents.
-pub(super) async fn has_tenant_rules(tx: &mut Transaction, tenant: &str) -> Result<bool, Error> {
+pub(super) async fn has_tenant_rules(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+) -> Result<bool, Error> {
     Ok(scoped_holds::has_any(tx, tenant).await? || tx.retention_policy(tenant).await?.has_minimum())
 }
 

@@ -4,9 +4,12 @@
 //! A batch therefore never reads the recordings that a longer period or their own legal hold keeps.
 //! It does read those that a scoped hold keeps, so a cursor leads from one batch to the next.
 
-use api_types::v1::{
-    ExpiredRecordings, RecordingExpiry, RecordingProgress, RetentionComparison, RetentionImpact,
-    journal_change,
+use api_types::{
+    TenantName,
+    v1::{
+        ExpiredRecordings, RecordingExpiry, RecordingProgress, RetentionComparison,
+        RetentionImpact, journal_change,
+    },
 };
 
 use super::{deletion::delete, scoped_holds};
@@ -54,7 +57,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn expire_recordings(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         rules: &RecordingExpiry,
         now_ms: u64,
     ) -> Result<RecordingProgress, Error> {
@@ -90,7 +93,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn compare_retention(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         comparison: &RetentionComparison,
     ) -> Result<RetentionImpact, Error> {
         let before = comparison.before.clone().unwrap_or_default();
@@ -121,7 +124,7 @@ impl Database {
     }
 
     /// Returns each set of queues in order.
-    async fn queue_sets(&self, tenant: &str) -> Result<Vec<QueueSet>, Error> {
+    async fn queue_sets(&self, tenant: TenantName<&str>) -> Result<Vec<QueueSet>, Error> {
         let sql = format!(
             "{} SELECT r.@columns FROM each_value CROSS JOIN stored_recordings r
             WHERE r.tenant = $1 AND r.recording_id = (SELECT recording_id FROM stored_recordings
@@ -152,7 +155,7 @@ impl Cursor {
 /// Each item is a recording's ID and its end.
 pub(super) fn record_expiry(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     deleted: &[(u64, u64)],
     is_deferred_erasure: bool,
 ) {
@@ -173,7 +176,7 @@ pub(super) fn record_expiry(
 /// Returns the next recordings that have passed their period.
 async fn select_expired(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     rules: &RecordingExpiry,
     sets: &[QueueSet],
     now_ms: u64,
@@ -210,7 +213,7 @@ async fn select_expired(
 /// Deletes a batch of the IDs that no late record can refer to any longer, and returns their number.
 async fn forget_old_deletions(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     now_ms: u64,
 ) -> Result<u64, Error> {
     let before = columns::duration(now_ms.saturating_sub(DELETED_ID_DAYS * DAY_MS));

@@ -6,7 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{RecordingLegalHold, ScopedLegalHold, journal_change::Kind as Change};
+use api_types::{
+    TenantName,
+    v1::{RecordingLegalHold, ScopedLegalHold, journal_change::Kind as Change},
+};
 
 use crate::{
     Database, Error, Transaction, Value, columns, row,
@@ -79,7 +82,10 @@ sql_row! {
 impl Database {
     /// Returns a tenant's scoped holds that are in force, oldest first.
     #[async_macros::boxed]
-    pub async fn scoped_holds(&self, tenant: &str) -> Result<Vec<ScopedLegalHold>, Error> {
+    pub async fn scoped_holds(
+        &self,
+        tenant: TenantName<&str>,
+    ) -> Result<Vec<ScopedLegalHold>, Error> {
         // The transaction first repairs a database that has gone back in time.
         let mut tx = self.begin_for(tenant).await?;
         let holds = in_force(&mut tx, tenant).await?;
@@ -91,7 +97,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn create_scoped_hold(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         wanted: &ScopedLegalHold,
     ) -> Result<ScopedLegalHold, Error> {
         let mut tx = self.begin_for(tenant).await?;
@@ -132,7 +138,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn release_scoped_hold(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         id: u64,
     ) -> Result<Option<ScopedLegalHold>, Error> {
         let mut tx = self.begin_for(tenant).await?;
@@ -148,7 +154,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn adopt_scoped_hold(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         hold: &ScopedLegalHold,
     ) -> Result<(), Error> {
         let mut tx = self.begin_for(tenant).await?;
@@ -160,7 +166,11 @@ impl Database {
 
     /// Returns true if the database knows that a hold has been released.
     #[async_macros::boxed]
-    pub async fn is_scoped_hold_released(&self, tenant: &str, id: u64) -> Result<bool, Error> {
+    pub async fn is_scoped_hold_released(
+        &self,
+        tenant: TenantName<&str>,
+        id: u64,
+    ) -> Result<bool, Error> {
         let sql =
             "SELECT 1 FROM scoped_legal_holds WHERE tenant = $1 AND hold_id = $2 AND is_released";
         Ok(!self.query(sql, &with_key(tenant, id, [])).await?.is_empty())
@@ -168,7 +178,11 @@ impl Database {
 
     /// Counts the recordings that a hold covers.
     #[async_macros::boxed]
-    pub async fn count_held_recordings(&self, tenant: &str, hold: u64) -> Result<u64, Error> {
+    pub async fn count_held_recordings(
+        &self,
+        tenant: TenantName<&str>,
+        hold: u64,
+    ) -> Result<u64, Error> {
         let sql = format!(
             "SELECT COUNT(*) FROM scoped_legal_holds h CROSS JOIN stored_recordings r
             WHERE h.tenant = $1 AND h.hold_id = $2 AND r.tenant = $1 AND {COVERS}"
@@ -180,7 +194,7 @@ impl Database {
     /// has no such hold.
     pub(super) async fn scoped_hold_condition(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
     ) -> Result<Option<String>, Error> {
         if !self.has_journal_tables().await?
             || self.query(ANY_IN_FORCE, &[tenant.into()]).await?.is_empty()
@@ -193,7 +207,7 @@ impl Database {
     /// Returns the scoped holds of each of the recordings that has any.
     pub(super) async fn scoped_holds_of(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         recordings: &[u64],
     ) -> Result<HoldsByRecording, Error> {
         if recordings.is_empty() || !self.has_journal_tables().await? {
@@ -209,7 +223,7 @@ pub(super) type HoldsByRecording = BTreeMap<u64, Vec<RecordingLegalHold>>;
 /// Like [`Database::scoped_holds_of`], within a transaction.
 pub(super) async fn covering(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
 ) -> Result<HoldsByRecording, Error> {
     if recordings.is_empty() || !tx.has_journal_tables() {
@@ -219,14 +233,14 @@ pub(super) async fn covering(
 }
 
 /// Returns true if the tenant has a scoped hold in force.
-pub(super) async fn has_any(tx: &mut Transaction, tenant: &str) -> Result<bool, Error> {
+pub(super) async fn has_any(tx: &mut Transaction, tenant: TenantName<&str>) -> Result<bool, Error> {
     Ok(tx.has_journal_tables() && !tx.query(ANY_IN_FORCE, &[tenant.into()]).await?.is_empty())
 }
 
 /// Stores a hold, and returns false if its ID is already known.
 pub(crate) async fn insert_scoped_hold(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     hold: &ScopedLegalHold,
 ) -> Result<bool, Error> {
     let key = [("tenant", Value::from(tenant)), ("hold_id", columns::call_id(hold.id).into())];
@@ -245,7 +259,7 @@ pub(crate) async fn insert_scoped_hold(
 /// Removes everything about a hold except the fact that it has been released.
 pub(crate) async fn mark_scoped_hold_released(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     id: u64,
 ) -> Result<(), Error> {
     let sql = "INSERT INTO scoped_legal_holds (tenant, hold_id, created_at, is_released)
@@ -256,7 +270,10 @@ pub(crate) async fn mark_scoped_hold_released(
     tx.execute(sql, &with_key(tenant, id, [])).await.map(drop)
 }
 
-async fn in_force(tx: &mut Transaction, tenant: &str) -> Result<Vec<ScopedLegalHold>, Error> {
+async fn in_force(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+) -> Result<Vec<ScopedLegalHold>, Error> {
     if !tx.has_journal_tables() {
         return Ok(Vec::new());
     }

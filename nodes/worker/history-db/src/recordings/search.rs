@@ -3,9 +3,12 @@
 //! One filter selects the index ranges to read, and the others are checked for each entry. Each
 //! range yields at most a page of keys, and only the rows of the merged page are returned.
 
-use api_types::v1::{
-    CallRecording, HistoryVisibility, RecordingGap, RecordingPage, RecordingSearch, RecordingSpan,
-    RecordingState,
+use api_types::{
+    TenantName,
+    v1::{
+        CallRecording, HistoryVisibility, RecordingGap, RecordingPage, RecordingSearch,
+        RecordingSpan, RecordingState,
+    },
 };
 
 use super::durations;
@@ -74,7 +77,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn search_recordings(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         search: &RecordingSearch,
     ) -> Result<RecordingPage, Error> {
@@ -128,7 +131,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn recording(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         visibility: Option<&HistoryVisibility>,
         recording: u64,
     ) -> Result<Option<CallRecording>, Error> {

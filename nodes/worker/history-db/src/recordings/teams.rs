@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
+
 use super::participants::participant_row;
 use crate::{Dialect, Error, Transaction, columns::stored_name, statement::with_key};
 
@@ -16,7 +18,7 @@ sql_row! {
 /// Stores the teams that a manifest names.
 pub(super) async fn adopt(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     teams: &[String],
 ) -> Result<(), Error> {
@@ -39,7 +41,7 @@ pub(super) fn as_json(dialect: Dialect) -> String {
 /// Adds teams to stored recordings, and ignores those that have been deleted.
 pub(super) async fn add(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     mut by_recording: BTreeMap<u64, BTreeSet<String>>,
 ) -> Result<(), Error> {
     let sql = "SELECT @columns FROM stored_recordings

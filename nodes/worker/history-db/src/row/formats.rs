@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use api_types::TenantName;
 use prost::Message;
 
 use super::{Column, Decode, Encode, NamedValues, RowReader};
@@ -10,7 +11,7 @@ use crate::{
     value::{from_hex, parse_time, to_hex},
 };
 
-/// The default format: text, an integer or a boolean.
+/// The default format: text, an integer, a boolean or a tenant's display name.
 #[derive(Debug)]
 pub struct Plain;
 
@@ -75,6 +76,11 @@ column_type! { Vec<String> as JsonText, parse("a JSON array", |it| serde_json::f
 column_type! {
     HashMap<String, String> as JsonText,
     parse("a JSON object", |json| serde_json::from_str(json).ok())
+}
+column_type! {
+    TenantName as Plain,
+    parse("text", |name| Some(TenantName::new(name).into_owned())),
+    encode(|tenant| tenant.into())
 }
 column_type! {
     u64 as Wrapping,

@@ -1,5 +1,7 @@
 //! Tests row declarations on both engines.
 
+use api_types::TenantName;
+
 use super::*;
 use crate::testing::TestDatabase;
 
@@ -15,7 +17,7 @@ sql_row! {
 
     #[derive(Debug, Clone, Default, PartialEq)]
     struct Position: Encode {
-        tenant: String,
+        tenant: TenantName,
         wait: Option<Wait>,
         position: u64,
         reported_position: u32,
@@ -36,14 +38,14 @@ async fn declared_row_is_written_and_read_back() {
     for test in TestDatabase::both() {
         let db = test.open();
         let waiting = Position {
-            tenant: "acme".into(),
+            tenant: TenantName::new("acme").into_owned(),
             wait: Some(Wait { shard: "a/1".into(), until_ms: u64::MAX }),
             position: 7,
             reported_position: 3,
             written_ms: START_MS,
             number_key: vec![0, 255],
         };
-        let idle = Position { tenant: "main".into(), ..Position::default() };
+        let idle = Position { tenant: TenantName::DEFAULT.into_owned(), ..Position::default() };
         let mut tx = db.begin().await.expect("a transaction begins");
         let rows = vec![encode(&waiting, []), encode(&idle, [])];
         let inserted = tx.insert_returning("journal_positions", rows, "RETURNING @columns").await;
@@ -61,6 +63,7 @@ async fn declared_row_is_written_and_read_back() {
 
         let sql = "SELECT p.@columns FROM journal_positions p
             JOIN journal_positions other ON other.tenant = p.tenant WHERE p.tenant = $1";
+        // The default tenant is stored as `main`.
         let keys = vec![vec!["acme".into()], vec!["main".into()]];
         assert_eq!(tx.fetch_each(sql, keys).await, Ok(vec![advanced, changed]));
     }

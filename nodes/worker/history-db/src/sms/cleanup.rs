@@ -1,6 +1,6 @@
 //! Deletes messages after the retention period, and erases them for `cordctl forget`.
 
-use api_types::v1::ErasedCall;
+use api_types::{TenantName, v1::ErasedCall};
 
 use crate::{
     Error, Transaction, Value, columns, database::transaction::ROWS_PER_STEP, statement::id_list,
@@ -18,7 +18,7 @@ sql_row! {
 /// Deletes some of a tenant's messages from before a time, and returns their number.
 pub(crate) async fn expire(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<u64, Error> {
     let sql = format!(
@@ -39,7 +39,7 @@ pub(crate) async fn expire(
 /// mentions the person.
 pub(crate) async fn erase(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), Error> {
     let key = |call: &ErasedCall| vec![Value::from(tenant), columns::call_id(call.call).into()];

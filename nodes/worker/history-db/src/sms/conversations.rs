@@ -1,6 +1,7 @@
 //! Connects the SMS outbox with the conversations of SMS inboxes.
 
 use api_types::{
+    TenantName,
     sms::{count_segments, recipient_problem},
     v1::MessageDeliveryState,
 };
@@ -45,7 +46,7 @@ sql_row! {
 /// Returns why a text cannot be sent to a number, or `None` if it can.
 pub(crate) async fn check_reply(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     number: &str,
     text: &str,
 ) -> Result<Option<String>, Error> {
@@ -63,7 +64,7 @@ pub(crate) async fn check_reply(
 /// a reply that is added again from being sent again.
 pub(crate) async fn queue_reply(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     reply: &SmsReply<'_>,
 ) -> Result<(), Error> {
     let SmsReply { conversation, number, sent_ms, .. } = *reply;
@@ -92,7 +93,7 @@ pub(crate) async fn queue_reply(
 /// and messages that are not replies are skipped.
 pub(super) async fn copy_outcomes(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     column: &str,
     keys: Vec<Value>,
 ) -> Result<(), Error> {
@@ -123,7 +124,7 @@ impl SmsTransaction<'_> {
     pub(super) async fn update_conversations(&mut self) -> Result<(), Error> {
         let replies = self.changed.iter().filter(|it| !it.sent_by.is_empty());
         let ids = replies.map(|it| columns::call_id(it.id).into()).collect();
-        copy_outcomes(&mut self.tx, &self.scope.tenant, "message_id", ids).await
+        copy_outcomes(&mut self.tx, self.scope.tenant.as_ref(), "message_id", ids).await
     }
 }
 
@@ -143,7 +144,7 @@ impl Database {
                 AND state || '' IN ('received', 'sending', 'sent', 'delivered', 'unknown')
             ORDER BY position DESC LIMIT 1";
         let since = Value::Time(now_ms.saturating_sub(CONVERSATION_MS));
-        let params = [scope.tenant.as_str().into(), columns::stored_name(number).into(), since];
+        let params = [scope.tenant.as_ref().into(), columns::stored_name(number).into(), since];
         Ok(self.fetch_status::<Option<String>>(sql, &params).await?.pop().flatten())
     }
 }

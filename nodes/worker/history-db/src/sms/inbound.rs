@@ -134,7 +134,7 @@ impl SmsTransaction<'_> {
 
         let inserted = self.insert_row(row).await?;
         let count = usize::from(inserted.is_some());
-        self.tx.count(&self.scope.tenant, journal_total::Kind::ReceivedSms, "", count);
+        self.tx.count(self.scope.tenant.as_ref(), journal_total::Kind::ReceivedSms, "", count);
         Ok(inserted)
     }
 

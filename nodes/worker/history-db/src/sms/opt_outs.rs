@@ -36,7 +36,7 @@ impl SmsTransaction<'_> {
         let needs_reply = match intent {
             SmsIntent::OptOut => self.opt_out(number, at_ms, "", "").await?,
             SmsIntent::OptIn => {
-                let tenant = &self.scope.tenant;
+                let tenant = self.scope.tenant.as_ref();
                 let outcome = do_not_call::lift_sms_opt_out(&mut self.tx, tenant, number, at_ms);
                 outcome.await? == LiftOutcome::Lifted
             }
@@ -58,7 +58,7 @@ impl SmsTransaction<'_> {
         reason: &str,
         user: &str,
     ) -> Result<bool, Error> {
-        let tenant = &self.scope.tenant;
+        let tenant = self.scope.tenant.as_ref();
         let was_listed = do_not_call::contains(&mut self.tx, tenant, number).await?;
         let entry = DoNotCallEntry {
             number: number.to_owned(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use api_types::{
+    TenantName,
     sms::recipient_problem,
     v1::{Record, SmsEnqueue, SmsMessage, journal_total, record::Kind},
 };
@@ -21,8 +22,8 @@ const QUEUED_MAX: i64 = 100_000;
 /// A message from a template, which is filled in shortly before the message is sent.
 #[derive(Debug, Clone, Default)]
 pub struct NewSms {
-    /// The tenant's name in the database.
-    pub tenant: String,
+    /// The tenant's name.
+    pub tenant: TenantName,
     /// The recipient in E.164 format.
     pub number: String,
     /// The name of the `SmsTemplate`.
@@ -60,7 +61,7 @@ pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Er
             expires_ms => expires_ms.min(latest_ms),
         };
         rows.push(vec![
-            ("tenant", message.tenant.as_str().into()),
+            ("tenant", message.tenant.as_ref().into()),
             ("message_id", columns::call_id(random_id()?).into()),
             ("direction", "outbound".into()),
             ("state", "new".into()),
@@ -85,7 +86,7 @@ pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Er
 #[async_macros::boxed]
 pub async fn unsent_count(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     campaign: &str,
 ) -> Result<u64, Error> {
     let sql = "SELECT COUNT(*) FROM sms_messages
@@ -123,15 +124,15 @@ impl Database {
         request: &SmsEnqueue,
         now_ms: u64,
     ) -> Result<Result<SmsMessage, String>, Error> {
-        let mut tx = self.begin_for(&scope.tenant).await?;
-        let result = insert(&mut tx, &scope.tenant, request, now_ms).await?;
+        let mut tx = self.begin_for(scope.tenant.as_ref()).await?;
+        let result = insert(&mut tx, scope.tenant.as_ref(), request, now_ms).await?;
         tx.commit().await.map(|()| result)
     }
 }
 
 async fn insert(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     request: &SmsEnqueue,
     now_ms: u64,
 ) -> Result<Result<SmsMessage, String>, Error> {

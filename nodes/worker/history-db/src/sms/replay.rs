@@ -5,7 +5,10 @@
 
 use std::collections::HashSet;
 
-use api_types::v1::{JournalContact, JournalSms};
+use api_types::{
+    TenantName,
+    v1::{JournalContact, JournalSms},
+};
 
 use super::conversations::copy_outcomes;
 use crate::{Error, Transaction, Value, columns};
@@ -35,7 +38,7 @@ sql_row! {
 /// Adds claimed messages to the journal.
 pub(super) async fn record_submissions(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     positions: &str,
 ) -> Result<(), Error> {
     if !tx.has_journal(tenant) {
@@ -56,7 +59,7 @@ pub(super) async fn record_submissions(
 /// Returns those of the messages at these positions that may have been submitted before a rewind.
 pub(super) async fn submitted_among(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     positions: &[i64],
 ) -> Result<HashSet<i64>, Error> {
     if !tx.has_journal(tenant) {
@@ -75,7 +78,7 @@ pub(super) async fn submitted_among(
 /// Marks messages from the journal as submitted.
 pub(crate) async fn replay_submissions(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     messages: &[JournalSms],
     at_ms: u64,
 ) -> Result<(), Error> {
@@ -100,7 +103,7 @@ pub(crate) async fn replay_submissions(
 /// Gives up on the unsent message of a campaign attempt.
 pub(crate) async fn give_up_attempt(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     attempt: u64,
 ) -> Result<(), Error> {
     let params = [tenant.into(), MAY_HAVE_BEEN_SENT.into(), columns::call_id(attempt).into()];
@@ -111,7 +114,7 @@ pub(crate) async fn give_up_attempt(
 /// still to come. Returns the number of messages that were waiting.
 pub(crate) async fn give_up_unsent(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     until_ms: u64,
 ) -> Result<u64, Error> {
     let sql = "INSERT INTO submitted_sms (tenant, request_key, submitted_at) VALUES ($1, $2, $3)
@@ -128,7 +131,10 @@ pub(crate) async fn give_up_unsent(
 
 /// Ends the tenant's sessions, whose claims the database may have lost, and forgets the submissions
 /// that earlier recoveries no longer need.
-pub(crate) async fn end_sessions(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+pub(crate) async fn end_sessions(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+) -> Result<(), Error> {
     tx.execute("DELETE FROM sms_sessions WHERE tenant = $1", &[tenant.into()]).await?;
     let before =
         Value::Time(crate::value::system_time_ms().saturating_sub(::journal::RETENTION_MS));

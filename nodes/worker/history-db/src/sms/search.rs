@@ -1,7 +1,8 @@
 //! Reads messages and the state of providers.
 
-use api_types::v1::{
-    HistoryVisibility, ListSmsRequest, SmsMessage, SmsMessageList, SmsProviderStatus,
+use api_types::{
+    TenantName,
+    v1::{HistoryVisibility, ListSmsRequest, SmsMessage, SmsMessageList, SmsProviderStatus},
 };
 
 use super::{SmsScope, message_columns};
@@ -40,7 +41,7 @@ impl Database {
             return Ok(SmsMessageList::default());
         }
         let selected = message_columns(has_intents);
-        let mut statement = Statement::new(self, &scope.tenant);
+        let mut statement = Statement::new(self, scope.tenant.as_ref());
         let mut conditions = vec![is_visible(&mut statement, visibility)];
         let is_queued = request.state == "queued";
         let call_id = (request.call_id != 0).then(|| columns::call_id(request.call_id));
@@ -89,7 +90,7 @@ impl Database {
         visibility: Option<&HistoryVisibility>,
     ) -> Result<Option<SmsMessage>, Error> {
         let selected = message_columns(self.has_journal_tables().await?);
-        let mut statement = Statement::new(self, &scope.tenant);
+        let mut statement = Statement::new(self, scope.tenant.as_ref());
         let visible = is_visible(&mut statement, visibility);
         let id = statement.bind(columns::call_id(id));
         let sql =
@@ -105,7 +106,7 @@ impl Database {
         now_ms: u64,
     ) -> Result<Vec<SmsProviderStatus>, Error> {
         let sql = "SELECT @columns FROM sms_sessions s WHERE tenant = $1 ORDER BY provider";
-        self.fetch_status(sql, &[scope.tenant.as_str().into(), Value::Time(now_ms)]).await
+        self.fetch_status(sql, &[scope.tenant.as_ref().into(), Value::Time(now_ms)]).await
     }
 }
 
@@ -126,7 +127,7 @@ fn is_visible(statement: &mut Statement<'_>, visibility: Option<&HistoryVisibili
 /// Returns the first messages of a call, oldest first.
 pub(crate) async fn messages_of_call(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     call_id: &str,
 ) -> Result<Vec<SmsMessage>, Error> {
     let selected = message_columns(db.has_journal_tables().await?);

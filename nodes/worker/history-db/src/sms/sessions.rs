@@ -106,7 +106,7 @@ impl Database {
     ) -> Result<bool, Error> {
         let sql = "SELECT 1 FROM sms_messages
             WHERE tenant = $1 AND state = 'queued' AND provider = $2 AND due_at <= $3 LIMIT 1";
-        let params = [scope.tenant.as_str().into(), provider.into(), Value::Time(now_ms)];
+        let params = [scope.tenant.as_ref().into(), provider.into(), Value::Time(now_ms)];
         Ok(!self.fetch_status::<i64>(sql, &params).await?.is_empty())
     }
 
@@ -150,7 +150,7 @@ impl Database {
     pub async fn end_sms_session(&self, scope: &SmsScope, session: &Session) -> Result<(), Error> {
         let mut tx = SmsTransaction::begin_unchecked(self, scope, 0).await?.tx;
         let sql = "UPDATE sms_sessions SET leased_until = $3 WHERE tenant = $1 AND session_id = $2";
-        tx.execute(sql, &[scope.tenant.as_str().into(), session.id.into(), Value::Time(0)]).await?;
+        tx.execute(sql, &[scope.tenant.as_ref().into(), session.id.into(), Value::Time(0)]).await?;
         tx.commit().await
     }
 }
@@ -173,7 +173,7 @@ impl SmsTransaction<'_> {
     }
 
     async fn claim(&mut self, session: &Session, count: usize) -> Result<Vec<ClaimedSms>, Error> {
-        if count == 0 || !self.tx.may_contact(&self.scope.tenant) {
+        if count == 0 || !self.tx.may_contact(self.scope.tenant.as_ref()) {
             return Ok(Vec::new());
         }
         // A campaign keeps only a short backlog here, and its messages go last.
@@ -192,13 +192,13 @@ impl SmsTransaction<'_> {
         let params = [self.tenant(), session.provider.as_str().into(), Value::Time(self.now_ms)];
         let rows: Vec<DueSms> = self.tx.fetch_all(&sql, &params).await?;
         let numbers: Vec<&str> = rows.iter().map(|row| row.message.number.as_str()).collect();
-        let listed = do_not_call::listed_among(&mut self.tx, &self.scope.tenant, &numbers).await?;
+        let tenant = self.scope.tenant.as_ref();
+        let listed = do_not_call::listed_among(&mut self.tx, tenant, &numbers).await?;
         let positions: Vec<i64> = rows.iter().map(|row| row.message.position).collect();
-        let submitted =
-            replay::submitted_among(&mut self.tx, &self.scope.tenant, &positions).await?;
+        let submitted = replay::submitted_among(&mut self.tx, tenant, &positions).await?;
         let to_listed_contacts = do_not_call::campaign_contacts::messages_to_listed_contacts(
             &mut self.tx,
-            &self.scope.tenant,
+            tenant,
             &positions,
         )
         .await?;
@@ -221,7 +221,7 @@ impl SmsTransaction<'_> {
         if !claimed.is_empty() {
             let positions: Vec<String> = claimed.iter().map(|it| it.position.to_string()).collect();
             let positions = positions.join(", ");
-            replay::record_submissions(&mut self.tx, &self.scope.tenant, &positions).await?;
+            replay::record_submissions(&mut self.tx, tenant, &positions).await?;
             let sql = format!(
                 "UPDATE sms_messages SET state = 'sending', session_id = $1, updated_at = $2
                  WHERE position IN ({positions})"

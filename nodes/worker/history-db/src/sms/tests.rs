@@ -58,7 +58,7 @@ impl Outbox {
     async fn open(database: &TestDatabase) -> Self {
         let (db, events) = (database.open(), vec!["sms.received".into(), "sms.updated".into()]);
         let webhook = WebhookSubscription { name: "crm".into(), events, ..Default::default() };
-        let scope = SmsScope { tenant: "main".into(), webhooks: vec![webhook] };
+        let scope = SmsScope { tenant: TenantName::DEFAULT.into_owned(), webhooks: vec![webhook] };
         let session = poll(&db, &scope, NOW).await.1.remove(0);
         Self { db, scope, session }
     }
@@ -194,7 +194,7 @@ async fn flow_message_is_queued_once_and_its_long_reply_joins_the_call() {
         let parts = [part(9, 2, &units[5..]), part(8, 1, &units[..3]), part(9, 1, &units[..5])];
         outbox.receive(&parts).await;
         poll(&outbox.db, &outbox.scope, NOW + 600_000).await;
-        let messages = messages_of_call(&outbox.db, "main", "0000000000000007").await;
+        let messages = messages_of_call(&outbox.db, TenantName::DEFAULT, "0000000000000007").await;
         let texts: Vec<_> = messages.expect("it works").into_iter().map(|it| it.text).collect();
         assert_eq!(texts, ["Hello Ada", "", "", "Yes 😀", "Yes…"]);
     }

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use api_types::v1::AttachmentObject;
+use api_types::{TenantName, v1::AttachmentObject};
 
 use crate::{
     Error,
@@ -19,7 +19,7 @@ pub struct MemoryObjects(Arc<Mutex<MemoryObjectsState>>);
 /// The contents of a [`MemoryObjects`].
 #[derive(Debug, Default)]
 pub struct MemoryObjectsState {
-    /// The objects by their names, which start with the tenant.
+    /// The objects by their names, which start with the tenant's display name.
     pub objects: BTreeMap<String, Vec<u8>>,
     /// What happens to the next requests. Later requests succeed.
     pub faults: VecDeque<Option<StoreFault>>,
@@ -46,17 +46,18 @@ impl MemoryObjects {
 
     fn request<'a, T: Send + 'a>(
         &self,
-        (tenant, name): (&str, &str),
+        (tenant, name): (TenantName<&str>, &str),
         run: impl FnOnce(&mut MemoryObjectsState, String) -> T,
     ) -> StoreFuture<'a, T> {
         let mut state = self.state();
         state.requests += 1;
+        let name = format!("{}/{name}", tenant.display_name());
         let failed = Error::RecordingStore("the recording store is down".into());
         let result = match state.faults.pop_front().flatten() {
-            None => Ok(run(&mut state, format!("{tenant}/{name}"))),
+            None => Ok(run(&mut state, name)),
             Some(StoreFault::RequestLost) => Err(failed),
             Some(StoreFault::ResponseLost) => {
-                run(&mut state, format!("{tenant}/{name}"));
+                run(&mut state, name);
                 Err(failed)
             }
         };
@@ -65,28 +66,42 @@ impl MemoryObjects {
 }
 
 impl MemoryObjectsState {
-    fn names_in(&self, tenant: &str, folder: &str) -> Vec<String> {
+    fn names_in(&self, tenant: TenantName<&str>, folder: &str) -> Vec<String> {
         let names = self.objects.keys().filter(|name| name.starts_with(&format!("{folder}/")));
-        names.map(|name| name[tenant.len() + 1..].to_owned()).collect()
+        names.map(|name| name[tenant.display_name().len() + 1..].to_owned()).collect()
     }
 }
 
 impl MessageObjects for MemoryObjects {
-    fn create<'a>(&'a self, tenant: &'a str, name: String, data: Vec<u8>) -> StoreFuture<'a, bool> {
+    fn create<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+        data: Vec<u8>,
+    ) -> StoreFuture<'a, bool> {
         self.request((tenant, &name), |state, name| {
             !state.objects.contains_key(&name) && state.objects.insert(name, data).is_none()
         })
     }
 
-    fn write<'a>(&'a self, tenant: &'a str, name: String, data: Vec<u8>) -> StoreFuture<'a, ()> {
+    fn write<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+        data: Vec<u8>,
+    ) -> StoreFuture<'a, ()> {
         self.request((tenant, &name), |state, name| drop(state.objects.insert(name, data)))
     }
 
-    fn read<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, Option<Vec<u8>>> {
+    fn read<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+    ) -> StoreFuture<'a, Option<Vec<u8>>> {
         self.request((tenant, &name), |state, name| state.objects.get(&name).cloned())
     }
 
-    fn delete<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, bool> {
+    fn delete<'a>(&'a self, tenant: TenantName<&'a str>, name: String) -> StoreFuture<'a, bool> {
         self.request((tenant, &name), |state, name| {
             if !state.is_locked {
                 state.objects.remove(&name);
@@ -95,11 +110,19 @@ impl MessageObjects for MemoryObjects {
         })
     }
 
-    fn delete_old_versions<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, bool> {
+    fn delete_old_versions<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+    ) -> StoreFuture<'a, bool> {
         self.request((tenant, &name), |state, _| !state.is_locked)
     }
 
-    fn list_folders<'a>(&'a self, tenant: &'a str, folder: String) -> StoreFuture<'a, Vec<String>> {
+    fn list_folders<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, Vec<String>> {
         self.request((tenant, &folder), |state, folder| {
             let names = state.names_in(tenant, &folder);
             let folders = names.iter().filter_map(|name| Some(name.rsplit_once('/')?.0.to_owned()));
@@ -107,13 +130,17 @@ impl MessageObjects for MemoryObjects {
         })
     }
 
-    fn list_objects<'a>(&'a self, tenant: &'a str, folder: String) -> StoreFuture<'a, Vec<String>> {
+    fn list_objects<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, Vec<String>> {
         self.request((tenant, &folder), |state, folder| state.names_in(tenant, &folder))
     }
 
     fn write_attachment<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         id: u64,
         data: Vec<u8>,
     ) -> StoreFuture<'a, AttachmentObject> {
@@ -125,17 +152,21 @@ impl MessageObjects for MemoryObjects {
 
     fn read_attachment<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         object: &'a AttachmentObject,
     ) -> StoreFuture<'a, Option<Vec<u8>>> {
         self.read(tenant, attachment_name(object.id))
     }
 
-    fn delete_attachment<'a>(&'a self, tenant: &'a str, id: u64) -> StoreFuture<'a, bool> {
+    fn delete_attachment<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        id: u64,
+    ) -> StoreFuture<'a, bool> {
         self.delete(tenant, attachment_name(id))
     }
 
-    fn refresh_key<'a>(&'a self, tenant: &'a str) -> StoreFuture<'a, ()> {
+    fn refresh_key<'a>(&'a self, tenant: TenantName<&'a str>) -> StoreFuture<'a, ()> {
         self.request((tenant, ""), |_, _| ())
     }
 }

@@ -9,6 +9,7 @@ mod search;
 use std::sync::Arc;
 
 use api_types::{
+    TenantName,
     message_limits::{ATTACHMENT_BYTES_MAX, CONVERSATION_MESSAGES_MAX, TEXT_BYTES_MAX},
     v1::{
         AttachmentAddress, Channel, Conversation, ConversationAttachment, ConversationEventRecord,
@@ -48,6 +49,10 @@ impl Worker {
     /// Returns a worker for a tenant that has no objects yet.
     fn of(db: &Database, tenant: &str) -> Self {
         Self::new(db, &MemoryObjects::default(), tenant)
+    }
+
+    fn tenant(&self) -> TenantName<&str> {
+        TenantName::new(&self.tenant)
     }
 
     /// Returns a worker that knows nothing about the journal.
@@ -379,9 +384,9 @@ async fn sms_reply_joins_the_outbox_and_reports_its_state(worker: &Worker) {
     let queued = select(&worker.db, "SELECT number, text, provider FROM sms_messages").await;
     assert_eq!(queued, ["+4915155500123|Yes|carrier"]);
 
-    let mut tx = worker.db.begin_for(&worker.tenant).await.expect("a transaction starts");
+    let mut tx = worker.db.begin_for(worker.tenant()).await.expect("a transaction starts");
     for state in [MessageDeliveryState::Delivered, MessageDeliveryState::Unknown] {
-        set_delivery(&mut tx, &worker.tenant, id, 2, state, "").await.expect("the state is set");
+        set_delivery(&mut tx, worker.tenant(), id, 2, state, "").await.expect("the state is set");
     }
     tx.commit().await.expect("the transaction commits");
     let synced = worker.sync(2, Vec::new()).await;

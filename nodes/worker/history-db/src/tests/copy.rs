@@ -39,13 +39,13 @@ async fn copy_is_verified_and_fences_its_source() {
         .await;
     execute(&source, "DELETE FROM stored_contacts WHERE contact_id = 8").await;
     execute(&source, "INSERT INTO transcript_index VALUES (1, '2026-01-31T09:00:00.000Z', 'main', 'en', '', '', 'b a b')").await;
-    let mut tx = source.begin_for("main").await.expect("a transaction starts");
+    let mut tx = source.begin_for(MAIN).await.expect("a transaction starts");
     let entry = DoNotCallEntry {
         number: "+4930555123".into(),
         reason: "Zoë's \"wish\"".into(),
         ..Default::default()
     };
-    do_not_call::add(&mut tx, "main", &[entry]).await.expect("the entry is added");
+    do_not_call::add(&mut tx, MAIN, &[entry]).await.expect("the entry is added");
     tx.commit().await.expect("the transaction commits");
     let views = ["contacts", "contact_segments", "surveys", "do_not_call"];
     let contents = async |db: &Database| {

@@ -388,3 +388,18 @@ async fn a_large_backlog_is_stored_completely() {
         assert_eq!(row_counts(&db, "main").await, "100000|400000|100000|100000|402000");
     }
 }
+
+/// Another order could deadlock with the workers of an earlier release.
+#[tokio::test]
+async fn tenants_are_locked_in_the_order_of_their_stored_names() {
+    let test = TestDatabase::postgres();
+    let db = test.open();
+    let mut tx = db.begin().await.expect("a transaction starts");
+    let tenants = ["zenith", "main", "acme", ""].map(TenantName::new);
+    tx.lock_tenants(&tenants).await.expect("the tenants are locked");
+
+    // The rows of a new table are in the order of their insertion.
+    let sql = "SELECT tenant FROM tenant_locks ORDER BY ctid";
+    let locked: Vec<String> = tx.fetch_all(sql, &[]).await.expect("the query succeeds");
+    assert_eq!(locked, ["acme", "main", "zenith"]);
+}

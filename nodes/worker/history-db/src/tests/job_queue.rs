@@ -78,3 +78,18 @@ async fn one_worker_holds_a_job_until_its_lease_expires_or_a_rewind_removes_it()
         assert_eq!(db.leases(KIND, later_ms).await, Ok(vec![(main, running(later_ms))]));
     }
 }
+
+#[tokio::test]
+async fn job_for_all_tenants_does_not_share_the_default_tenants_lease() {
+    for test in TestDatabase::both() {
+        let db = test.open();
+        for tenant in ["", "main"] {
+            assert_eq!(db.claim(&slot(tenant), running(START_MS)).await, Ok(true));
+        }
+
+        let leases = db.leases(KIND, START_MS).await.expect("it succeeds");
+        let mut slots: Vec<Slot> = leases.into_iter().map(|(slot, _)| slot).collect();
+        slots.sort();
+        assert_eq!(slots, [slot(""), slot("main")]);
+    }
+}

@@ -65,7 +65,7 @@ async fn store(db: &Database, tenant: &str, recordings: impl IntoIterator<Item =
 }
 
 async fn get(db: &Database, id: u64) -> Option<CallRecording> {
-    db.recording("main", None, id).await.expect("the query succeeds")
+    db.recording(MAIN, None, id).await.expect("the query succeeds")
 }
 
 async fn stored_ids(db: &Database) -> Vec<u64> {
@@ -76,12 +76,12 @@ async fn stored_ids(db: &Database) -> Vec<u64> {
 
 async fn hold(db: &Database, id: u64, reason: &str) {
     let change = LegalHoldChange { id, reason: reason.into() };
-    let changed = db.set_legal_hold("main", None, &change).await.expect("the change succeeds");
+    let changed = db.set_legal_hold(MAIN, None, &change).await.expect("the change succeeds");
     assert_eq!(changed.expect("the recording exists").legal_hold, reason);
 }
 
 async fn claim(db: &Database, now_ms: u64) -> Vec<Job> {
-    let claimed = db.claim_recording_jobs("main", &[JobKind::Assemble], 1_000, now_ms).await;
+    let claimed = db.claim_recording_jobs(MAIN, &[JobKind::Assemble], 1_000, now_ms).await;
     claimed.expect("the claim succeeds")
 }
 
@@ -166,11 +166,11 @@ async fn records_are_stored_once_in_any_order_and_outlive_their_contact() {
         assert_eq!(get(&db, 1).await.map(|it| it.timeline), Some(ended(1).timeline));
 
         let due = db.due_recording_jobs(LATER_MS).await.expect("the query succeeds");
-        assert_eq!((due.tenants, due.backlog), (names(&["main"]), 4));
+        assert_eq!((due.tenants, due.backlog), (vec![MAIN.into_owned()], 4));
         assert_eq!(due.backlog_since_ms, START_MS + 60_000);
 
         // Repeated records neither bring a recording back nor restart its job.
-        assert!(db.delete_recording("main", None, 3).await.expect("it succeeds").is_some());
+        assert!(db.delete_recording(MAIN, None, 3).await.expect("it succeeds").is_some());
         publish_all(&db).await;
         store(&db, "", all.into_iter().chain([started(&ended(5))])).await;
         assert_eq!(stored_ids(&db).await, [1, 2, 4]);
@@ -202,8 +202,8 @@ async fn only_the_latest_lease_can_publish_and_the_event_is_queued_with_it() {
         assert!(publish(&db, &second, &current).await);
         assert!(!publish(&db, &second, &current).await);
 
-        assert_eq!(db.recording_file("main", None, 1).await, Ok(Some(current.file)));
-        assert_eq!(db.recording_file("acme", None, 1).await, Ok(None));
+        assert_eq!(db.recording_file(MAIN, None, 1).await, Ok(Some(current.file)));
+        assert_eq!(db.recording_file(TenantName::new("acme"), None, 1).await, Ok(None));
         assert_eq!(get(&db, 1).await.map(|it| it.gaps), Some(current.contents.gaps));
         assert!(select(&db, "SELECT gaps FROM recordings").await[0].contains("\"not-received\""));
         let jobs = select(&db, "SELECT kind, file FROM recording_jobs ORDER BY kind").await;
@@ -235,21 +235,21 @@ async fn manifest_refresh_is_queued_in_batches_and_starts_again_with_new_keys() 
         let run_jobs = async || {
             let kinds = [JobKind::SyncManifest, JobKind::RefreshManifest];
             for job in
-                db.claim_recording_jobs("main", &kinds, 100, LATER_MS).await.expect("it succeeds")
+                db.claim_recording_jobs(MAIN, &kinds, 100, LATER_MS).await.expect("it succeeds")
             {
                 assert_eq!(db.end_recording_job(&job, &JobOutcome::Done, LATER_MS).await, Ok(true));
             }
         };
         let pending = async |keys| {
-            db.recording_status("main", keys).await.expect("it succeeds").pending_manifests
+            db.recording_status(MAIN, keys).await.expect("it succeeds").pending_manifests
         };
         run_jobs().await;
 
-        assert_eq!(db.refresh_manifests("main", "old").await, Ok(true));
+        assert_eq!(db.refresh_manifests(MAIN, "old").await, Ok(true));
         for (has_more, remaining) in [(true, 3), (true, 1), (false, 0)] {
             // The second step waits, because the jobs of the first have not run.
             for _ in 0..2 {
-                assert_eq!(db.refresh_manifests("main", "new").await, Ok(has_more));
+                assert_eq!(db.refresh_manifests(MAIN, "new").await, Ok(has_more));
             }
             assert!(pending("new").await > remaining);
             run_jobs().await;
@@ -343,7 +343,7 @@ async fn searches_return_exactly_the_matching_and_visible_recordings() {
             let expected: Vec<u64> = wanted.map(|it| it.recording).collect();
             let mut found = Vec::new();
             loop {
-                let page = db.search_recordings("main", visibility, &search).await;
+                let page = db.search_recordings(MAIN, visibility, &search).await;
                 let page = page.unwrap_or_else(|error| panic!("{search:?}: {error}"));
                 found.extend(page.recordings.iter().map(|it| it.id));
                 let Some(last) = page.recordings.last().filter(|_| page.has_more) else { break };
@@ -352,15 +352,15 @@ async fn searches_return_exactly_the_matching_and_visible_recordings() {
             assert_eq!(found, expected, "{search:?} {visibility:?}");
 
             let one = &all[rng.usize(..all.len())];
-            let shown = db.recording("main", visibility, one.recording).await.expect("it succeeds");
+            let shown = db.recording(MAIN, visibility, one.recording).await.expect("it succeeds");
             let file =
-                db.recording_file("main", visibility, one.recording).await.expect("so does it");
+                db.recording_file(MAIN, visibility, one.recording).await.expect("so does it");
             assert_eq!([shown.is_some(), file.is_some()], [is_visible(one, visibility); 2]);
         }
         let nobody = HistoryVisibility::default();
         let change = LegalHoldChange { id: 5, reason: String::new() };
-        assert_eq!(db.set_legal_hold("main", Some(&nobody), &change).await, Ok(None));
-        assert_eq!(db.delete_recording("main", Some(&nobody), 1).await, Ok(None));
+        assert_eq!(db.set_legal_hold(MAIN, Some(&nobody), &change).await, Ok(None));
+        assert_eq!(db.delete_recording(MAIN, Some(&nobody), 1).await, Ok(None));
         assert_eq!(stored_ids(&db).await.len(), all.len());
     }
 }
@@ -389,16 +389,14 @@ async fn longest_retention_applies_and_a_legal_hold_overrides_it() {
         hold(&db, 6, "case 1").await;
         let kept_after = async |days: u64| {
             let now_ms = START_MS + days * DAY_MS;
-            while db.expire_recordings("main", &rules, now_ms).await.expect("it succeeds").has_more
-            {
-            }
+            while db.expire_recordings(MAIN, &rules, now_ms).await.expect("it succeeds").has_more {}
             stored_ids(&db).await
         };
         assert_eq!(kept_after(1).await.len(), 12, "the period starts at the end");
         assert_eq!(kept_after(2).await, [2, 3, 4, 5, 6, 7], "a deleted queue has the default");
         assert_eq!(kept_after(11).await, [4, 5, 6, 7]);
         assert_eq!(kept_after(31).await, [5, 6, 7]);
-        let refused = db.delete_recording("main", None, 6).await.expect("it succeeds");
+        let refused = db.delete_recording(MAIN, None, 6).await.expect("it succeeds");
         assert_eq!(refused.map(|it| it.legal_hold).as_deref(), Some("case 1"));
         assert_eq!(kept_after(31).await, [5, 6, 7]);
         hold(&db, 6, "").await;

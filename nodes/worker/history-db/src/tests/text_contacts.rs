@@ -282,7 +282,7 @@ async fn text_contacts_count_only_in_their_channel_and_survive_a_rewind_until_th
 
 /// Stores messages of the chat as their number, kind and rating, and looks for a rating as their writer does.
 async fn store_messages(db: &Database, messages: &[(i64, &str, i64)]) {
-    let mut tx = db.begin_for("main").await.expect("the transaction starts");
+    let mut tx = db.begin_for(MAIN).await.expect("the transaction starts");
     let conversation = "INSERT INTO stored_conversations (conversation_id, started_at, updated_at,
             last_message, attachment_bytes, verified, acknowledged, rated, tenant, inbox, inbox_type,
             channel, address)
@@ -297,7 +297,7 @@ async fn store_messages(db: &Database, messages: &[(i64, &str, i64)]) {
         let values = [number.into(), Value::Time(START_MS + 600_000), rating.into(), kind.into()];
         tx.execute(sql, &values).await.expect("the message is stored");
     }
-    let rated = crate::text_contacts::add_rating(&mut tx, "main", CONVERSATION);
+    let rated = crate::text_contacts::add_rating(&mut tx, MAIN, CONVERSATION);
     Box::pin(rated).await.expect("the rating is added");
     tx.commit().await.expect("the transaction commits");
 }

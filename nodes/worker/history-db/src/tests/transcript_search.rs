@@ -63,13 +63,18 @@ pub(super) async fn queue(db: &Database, tenant: &str, recording: RecordingRecor
     let mut tx = db.begin().await.expect("a transaction starts");
     let sql = "UPDATE stored_recordings SET state = 'ready', duration_ms = 60000";
     tx.execute(sql, &[]).await.expect("the recording is marked");
-    transcripts::queue_recording(&mut tx, tenant, id, START_MS).await.expect("the job is queued");
+    transcripts::queue_recording(&mut tx, TenantName::new(tenant), id, START_MS)
+        .await
+        .expect("the job is queued");
     tx.commit().await.expect("the transaction commits");
 }
 
 /// Completes the tenant's one pending transcript of a recording.
 pub(super) async fn publish(db: &Database, tenant: &str, transcript: &Transcript) {
-    let job = db.claim_recording_transcript(tenant, LATER_MS).await.expect("the claim succeeds");
+    let job = db
+        .claim_recording_transcript(TenantName::new(tenant), LATER_MS)
+        .await
+        .expect("the claim succeeds");
     let job = job.expect("a job is due");
     assert_eq!(db.publish_transcript(&job, transcript, &[], LATER_MS).await, Ok(true));
 }
@@ -91,7 +96,7 @@ async fn add_voicemail(db: &Database, id: u64, [queue, agent]: [&str; 2], text: 
         ..VoicemailRecord::default()
     };
     append(db, "c", vec![record("", START_MS + id, Kind::Message(voicemail))]).await;
-    let job = db.claim_voicemail_transcript("main", id, LATER_MS).await;
+    let job = db.claim_voicemail_transcript(MAIN, id, LATER_MS).await;
     let job = job.expect("the claim succeeds").expect("the job is due");
     let transcript = Transcript { metrics: None, ..dialogue("en", &[text], &[]) };
     assert_eq!(db.publish_transcript(&job, &transcript, &[], LATER_MS).await, Ok(true));
@@ -250,7 +255,7 @@ async fn words_and_phrases_are_found_in_every_language() {
         let expected = [(10_000, "cancel"), (20_000, "cancel"), (0, "cancelling")];
         assert_eq!(hits, expected.map(|(offset_ms, word)| (offset_ms, word.to_owned())));
 
-        db.delete_recording("main", None, 1).await.expect("the recording is deleted");
+        db.delete_recording(MAIN, None, 1).await.expect("the recording is deleted");
         assert_eq!(calls(&db, search("cancel")).await, [2]);
         assert_eq!(select(&db, "SELECT COUNT(*) FROM transcript_index").await, ["6"]);
         if db.dialect() == Dialect::Sqlite {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::Channel;
+use api_types::{TenantName, v1::Channel};
 
 use crate::{
     Error, Transaction, Value,
@@ -18,7 +18,7 @@ use crate::{
 sql_row! {
     struct RatedContact {
         contact_id: i64,
-        tenant: String,
+        tenant: TenantName,
         call_id: String,
         channel: String,
         queue: String as OrDefault,
@@ -32,7 +32,7 @@ sql_row! {
 /// Gives the contacts of these tenants' conversations the ratings that they do not have yet.
 pub(super) async fn add(
     tx: &mut Transaction,
-    conversations: BTreeSet<(String, u64)>,
+    conversations: BTreeSet<(TenantName, u64)>,
 ) -> Result<(), Error> {
     // A rating after the closing belongs to the contact, unless the customer has written again.
     let messages = "stored_conversation_messages";
@@ -49,20 +49,21 @@ pub(super) async fn add(
         key_equals(tx.dialect(), "conversation_id", "$2"),
         i32::MAX
     );
-    let key = |(tenant, id): (String, u64)| vec![tenant.into(), columns::call_id(id).into()];
+    let key = |(tenant, id): (TenantName, u64)| vec![tenant.into(), columns::call_id(id).into()];
     let keys: Vec<Vec<Value>> = conversations.into_iter().map(key).collect();
     let rated: Vec<RatedContact> = tx.fetch_each(&sql, keys).await?;
 
     let mut rows = Vec::new();
     let mut scores = BTreeMap::<Channel, Vec<SurveyScore<'_>>>::new();
-    let mut changed = BTreeMap::<&str, Vec<String>>::new();
+    let mut changed = BTreeMap::<TenantName<&str>, Vec<String>>::new();
     for contact in &rated {
-        let RatedContact { tenant, call_id, queue, agent, team, .. } = contact;
+        let RatedContact { call_id, queue, agent, team, .. } = contact;
+        let tenant = contact.tenant.as_ref();
         let Some(channel) = Channel::from_word(&contact.channel) else { continue };
         rows.push(vec![
             ("contact_id", contact.contact_id.into()),
             ("position", Value::Int(1)),
-            ("tenant", tenant.as_str().into()),
+            ("tenant", tenant.into()),
             ("call_id", call_id.as_str().into()),
             ("queue", name(queue)),
             ("agent", name(agent)),

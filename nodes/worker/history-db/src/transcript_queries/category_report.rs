@@ -5,7 +5,7 @@ use api_types::v1::{
     TranscriptQueryTask,
 };
 
-use super::{is_in_period, is_visible, transcript_rows::with_talk_share};
+use super::{is_in_period, is_visible, tenant_of, transcript_rows::with_talk_share};
 use crate::{
     Database, Error,
     statement::{Statement, sums_of},
@@ -29,7 +29,7 @@ pub(super) async fn run(
     task: &TranscriptQueryTask,
     request: &GetCategoryReportRequest,
 ) -> Result<CategoryReport, Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let mut conditions = vec![
         "t.tenant = $1 AND t.source = 'recording' AND t.state = 'ready'".to_owned(),
         is_in_period(&mut statement, task, "t.started_at"),

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{ContactRecord, ConversationMetrics};
+use api_types::{
+    TenantName,
+    v1::{ContactRecord, ConversationMetrics},
+};
 
 use super::transcript_rows::with_talk_share;
 use crate::{
@@ -65,7 +68,7 @@ pub(crate) async fn conversation(
         sums_of::<ConversationMetrics>("t")
     );
     let key = [
-        contact.tenant.as_str().into(),
+        TenantName::new(&contact.tenant).into(),
         contact.call_id.as_str().into(),
         Value::Time(contact.started_at_ms),
     ];

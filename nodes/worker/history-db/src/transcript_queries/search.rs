@@ -16,7 +16,7 @@ use api_types::{
 use speech_text::SearchQuery;
 
 use super::{
-    is_in_period, is_visible,
+    is_in_period, is_visible, tenant_of,
     text_conditions::TextConditions,
     tokens::{self, TokenQuery, Tokenizer},
     transcript_rows,
@@ -92,7 +92,7 @@ async fn parse_in_all_languages(
     let mut queries = BTreeMap::from([(task.language.clone(), default)]);
     let languages = distinct_values("transcript_index", "language", "tenant = $1");
     let sql = format!("{languages} SELECT value FROM each_value WHERE value IS NOT NULL");
-    for language in db.fetch_all::<String>(&sql, &[task.tenant.as_str().into()]).await? {
+    for language in db.fetch_all::<String>(&sql, &[tenant_of(task).into()]).await? {
         queries.extend(SearchQuery::parse(query, &language).map(|it| (language, it)));
     }
     Ok(queries)
@@ -122,7 +122,7 @@ impl Search<'_> {
         let sql = "SELECT started_at FROM stored_transcripts
             WHERE tenant = $1 AND started_at >= $2 AND started_at < $3
             ORDER BY started_at DESC LIMIT 1";
-        let tenant = self.task.tenant.as_str().into();
+        let tenant = tenant_of(self.task).into();
         let params = [tenant, Value::Time(self.task.from_ms), Value::Time(before_ms)];
         Ok(self.db.fetch_optional(sql, &params).await?.map(|Time(ms)| ms / DAY_MS))
     }
@@ -133,10 +133,11 @@ impl Search<'_> {
         last_day: u64,
         limit: usize,
     ) -> Result<Vec<Hit>, Error> {
-        let mut statement = Statement::new(self.db, &self.task.tenant);
+        let mut statement = Statement::new(self.db, tenant_of(self.task));
         let days = (first_day..=last_day).map(|day| TokenQuery::Token(tokens::day(day)));
         let mut required = vec![TokenQuery::Any(days.collect())];
-        let (dialect, tenant) = (self.db.dialect(), &self.task.tenant);
+        let dialect = self.db.dialect();
+        let tenant = tenant_of(self.task);
         let text = TextConditions::new(dialect, tenant, self.speakers(), &self.queries);
         required.extend(text.tokens());
         required.extend(self.filter_tokens(self.visible_tokens(first_day, last_day).await?));
@@ -202,7 +203,7 @@ impl Search<'_> {
         last_day: u64,
     ) -> Result<Option<TokenQuery>, Error> {
         let Some(visible) = &self.task.visibility else { return Ok(None) };
-        let mut statement = Statement::new(self.db, &self.task.tenant);
+        let mut statement = Statement::new(self.db, tenant_of(self.task));
         let index = statement.indexed_by("recording_participants_by_name");
         let teams = statement.bind_list(&visible.teams);
         let from = statement.bind(Value::Time(first_day * DAY_MS));
@@ -225,7 +226,7 @@ impl Search<'_> {
         if rows.len() == TEAM_RECORDINGS_MAX || !has_tokens || !is_short {
             return Ok(None);
         }
-        let tokenizer = Tokenizer::new(&self.task.tenant);
+        let tokenizer = Tokenizer::new(tenant_of(self.task));
         let agents = agents.into_iter().map(|agent| tokenizer.attribute("agent", agent));
         let queues = visible.queues.iter().map(|queue| tokenizer.attribute("unanswered", queue));
         Ok(Some(TokenQuery::Any(agents.chain(queues).map(TokenQuery::Token).collect())))
@@ -233,7 +234,8 @@ impl Search<'_> {
 
     /// Returns the conditions of the filters, followed by that of the visibility.
     fn filter_tokens(&self, visible: Option<TokenQuery>) -> Vec<TokenQuery> {
-        let (request, tokenizer) = (self.request, Tokenizer::new(&self.task.tenant));
+        let request = self.request;
+        let tokenizer = Tokenizer::new(tenant_of(self.task));
         let token = |kind: &str, name: &str| TokenQuery::Token(tokenizer.attribute(kind, name));
         let call = (request.call_id != 0).then(|| columns::call_id(request.call_id));
         let filters = [

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use api_types::TenantName;
 use speech_text::{Hyphen, SearchQuery, Spelling};
 
 use super::tokens::{self, TokenQuery, Tokenizer};
@@ -23,7 +24,7 @@ impl<'a> TextConditions<'a> {
     /// `queries` has the query in each language, and is empty if the search has only filters.
     pub(super) fn new(
         dialect: Dialect,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         speakers: &'a [&'static str],
         queries: &'a BTreeMap<String, SearchQuery>,
     ) -> Self {

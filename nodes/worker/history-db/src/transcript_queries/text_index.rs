@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use api_types::erasure::is_external_party;
+use api_types::{TenantName, erasure::is_external_party};
 
 use super::tokens::{self, PHRASE_TERMS_MAX, Tokenizer};
 use crate::{Dialect, Error, Transaction, Value, statement::id_list, value::DAY_MS};
@@ -34,7 +34,7 @@ const INSERT_CONTACT_CATEGORIES: &str =
 
 sql_row! {
     struct IndexedTranscript {
-        tenant: String,
+        tenant: TenantName,
         started_ms: u64 as Time = "started_at",
         language: String as OrDefault,
         source: String,
@@ -57,7 +57,7 @@ pub(crate) async fn insert(tx: &mut Transaction, transcript_id: i64) -> Result<(
     let IndexedTranscript { tenant, started_ms, language, .. } = &transcript;
     let mut tokens = attribute_tokens(&transcript, &tx.fetch_all(ATTRIBUTES, &id).await?);
 
-    let tokenizer = Tokenizer::new(tenant);
+    let tokenizer = Tokenizer::new(tenant.as_ref());
     let (mut customer_terms, mut agent_terms) = (String::new(), String::new());
     for Utterance { speaker, text } in tx.fetch_all(SEGMENTS, &id).await? {
         let terms = speech_text::index_terms(&text, language);
@@ -82,7 +82,7 @@ pub(crate) async fn insert(tx: &mut Transaction, transcript_id: i64) -> Result<(
     let row = [
         transcript_id.into(),
         Value::Time(*started_ms),
-        tenant.as_str().into(),
+        tenant.into(),
         language.as_str().into(),
         customer_terms.into(),
         agent_terms.into(),
@@ -116,7 +116,7 @@ fn attribute_tokens(transcript: &IndexedTranscript, attributes: &[Attribute]) ->
     }
     // A phone number stays out of the index, because `cordctl forget` could not erase it here.
     pairs.retain(|(kind, name)| *kind != "agent" || !is_external_party(name));
-    let tokenizer = Tokenizer::new(tenant);
+    let tokenizer = Tokenizer::new(tenant.as_ref());
     let tokens = pairs.into_iter().map(|(kind, name)| tokenizer.attribute(kind, name));
     tokens.chain([tokens::day(started_ms / DAY_MS)]).collect()
 }

@@ -5,6 +5,7 @@
 //! words, for the values of filters and for the day, so that the index alone narrows a search down
 //! even if each of its words is common.
 
+use api_types::TenantName;
 use ring::digest::{Context, SHA256};
 
 use crate::Dialect;
@@ -20,7 +21,7 @@ const PHRASE_HASH_BITS: u32 = 20;
 /// Computes the tokens of one tenant.
 #[derive(Clone, Copy)]
 pub(crate) struct Tokenizer<'a> {
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
 }
 
 /// A condition on the tokens of a transcript. The lists must not be empty.
@@ -33,7 +34,7 @@ pub(crate) enum TokenQuery {
 }
 
 impl<'a> Tokenizer<'a> {
-    pub(crate) const fn new(tenant: &'a str) -> Self {
+    pub(crate) const fn new(tenant: TenantName<&'a str>) -> Self {
         Self { tenant }
     }
 
@@ -59,7 +60,7 @@ impl<'a> Tokenizer<'a> {
 
     fn hash<'p>(self, parts: impl IntoIterator<Item = &'p str>) -> u64 {
         let mut context = Context::new(&SHA256);
-        context.update(self.tenant.as_bytes());
+        context.update(self.tenant.display_name().as_bytes());
         for part in parts {
             context.update(&[0]);
             context.update(part.as_bytes());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use api_types::v1::{ConversationMetrics, Transcript, TranscriptQueryTask, TranscriptSegment};
 
-use super::is_visible;
+use super::{is_visible, tenant_of};
 use crate::{
     Database, Error, Value,
     statement::{Statement, id_list},
@@ -62,7 +62,7 @@ pub(super) async fn find(
     column: &'static str,
     id: Value,
 ) -> Result<Option<Transcript>, Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let (id, is_visible) =
         (statement.bind(id), is_visible(&mut statement, task.visibility.as_ref()));
     let sql = format!(

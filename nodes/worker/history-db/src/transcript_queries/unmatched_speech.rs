@@ -5,7 +5,7 @@ use api_types::v1::{
     UnmatchedSpeechReport, UnmatchedSpeechRow, Utterance,
 };
 
-use super::is_in_period;
+use super::{is_in_period, tenant_of};
 use crate::{
     Database, Error, Transaction, Value,
     columns::{stored_name, stored_text},
@@ -44,7 +44,7 @@ pub(crate) async fn insert(tx: &mut Transaction, contacts: &[NewContact<'_>]) ->
                 ("contact_id", contact.contact_id.into()),
                 ("position", position.into()),
                 ("started_at", Value::Time(contact.call.offered_ms)),
-                ("tenant", contact.tenant.as_str().into()),
+                ("tenant", contact.tenant.as_ref().into()),
                 ("flow", stored_name(&step.flow).into()),
                 ("step", i64::from(step.step).into()),
                 ("text", stored_text(text).into()),
@@ -90,7 +90,7 @@ pub(super) async fn report(
     task: &TranscriptQueryTask,
     request: &GetUnmatchedSpeechReportRequest,
 ) -> Result<UnmatchedSpeechReport, Error> {
-    let mut statement = Statement::new(db, &task.tenant);
+    let mut statement = Statement::new(db, tenant_of(task));
     let mut conditions = vec![is_in_period(&mut statement, task, "u.started_at")];
     if !request.flow.is_empty() {
         conditions.push(format!("u.flow = {}", statement.bind(request.flow.as_str())));

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{TranscriptionResult, VoicemailAudio};
+use api_types::{
+    TenantName,
+    v1::{TranscriptionResult, VoicemailAudio},
+};
 
 use super::{TranscriptSource, delete};
 use crate::{
@@ -23,7 +26,7 @@ const EXPIRED: &str = "the transcript was not finished within 7 days; check the 
     their speech-to-text engine";
 
 sql_row! {
-    struct DueTenant { tenant: String, has_recordings: bool, has_voicemails: bool }
+    struct DueTenant { tenant: TenantName, has_recordings: bool, has_voicemails: bool }
 
     struct Backlog {
         jobs: u64 = "COUNT(*)",
@@ -32,7 +35,7 @@ sql_row! {
 
     struct ExpiredJob {
         transcript_id: i64,
-        tenant: String,
+        tenant: TenantName,
         was_tried: bool = "lease <> 0",
     }
 }
@@ -66,15 +69,15 @@ impl Database {
         );
         let now = columns::duration(now_ms);
         for row in self.fetch_status::<DueTenant>(&tenants, std::slice::from_ref(&now)).await? {
-            let tenant = row.tenant.as_str();
+            let tenant = row.tenant.as_ref();
             if row.has_recordings {
-                result.due_tenants.push(tenant.to_owned());
+                result.due_tenants.push(tenant.display_name().to_owned());
             }
             if row.has_voicemails {
                 let due: Vec<i64> =
                     self.fetch_status(&voicemails, &[tenant.into(), now.clone()]).await?;
                 result.due_voicemails.extend(due.iter().map(|id| VoicemailAudio {
-                    tenant: tenant.to_owned(),
+                    tenant: tenant.display_name().to_owned(),
                     id: id.cast_unsigned(),
                     ..VoicemailAudio::default()
                 }));
@@ -96,7 +99,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn discard_pending_transcripts(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         source: TranscriptSource,
     ) -> Result<bool, Error> {
         let sql = format!(
@@ -118,9 +121,9 @@ impl Database {
         );
         let before = columns::duration(now_ms.saturating_sub(JOB_LIFETIME_MS));
         let expired: Vec<ExpiredJob> = self.fetch_status(&sql, &[before]).await?;
-        let mut by_tenant = BTreeMap::<&str, Vec<i64>>::new();
+        let mut by_tenant = BTreeMap::<TenantName<&str>, Vec<i64>>::new();
         for row in &expired {
-            by_tenant.entry(&row.tenant).or_default().push(row.transcript_id);
+            by_tenant.entry(row.tenant.as_ref()).or_default().push(row.transcript_id);
         }
         for (tenant, ids) in by_tenant {
             let mut tx = self.begin_for(tenant).await?;

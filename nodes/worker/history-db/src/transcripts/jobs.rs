@@ -4,7 +4,7 @@
 //! again. Every claim raises the job's lease number, and a result with an older number is ignored.
 //! The holder saves a draft after each request to the engine, and the next holder continues from there.
 
-use api_types::v1::TranscriptSegment;
+use api_types::{TenantName, v1::TranscriptSegment};
 use serde_json::{Value as Json, json};
 
 use super::{TranscriptSource, delete};
@@ -25,7 +25,7 @@ const FENCE: &str = "transcript_id = $1 AND lease = $2";
 #[derive(Debug, Clone, PartialEq)]
 pub struct TranscriptJob {
     /// The tenant's name.
-    pub tenant: String,
+    pub tenant: TenantName,
     /// The ID of the recording or the voicemail.
     pub source_id: u64,
     /// The ID of the call that the audio comes from.
@@ -83,7 +83,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn claim_recording_transcript(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         now_ms: u64,
     ) -> Result<Option<TranscriptJob>, Error> {
         let due = format!(
@@ -98,7 +98,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn claim_voicemail_transcript(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         voicemail: u64,
         now_ms: u64,
     ) -> Result<Option<TranscriptJob>, Error> {
@@ -158,7 +158,7 @@ impl Database {
         let due = columns::duration(now_ms.saturating_add(delay_ms));
         let sql =
             format!("UPDATE transcript_jobs SET lease = lease + 1, due_ms = $3 WHERE {FENCE}");
-        let mut tx = self.begin_for(&job.tenant).await?;
+        let mut tx = self.begin_for(job.tenant.as_ref()).await?;
         if tx.execute(&sql, &job.fence([due])).await? == 1 {
             let sql = "UPDATE stored_transcripts SET error = $2 WHERE transcript_id = $1";
             tx.execute(sql, &[job.transcript_id.into(), columns::text(error)]).await?;
@@ -169,7 +169,7 @@ impl Database {
     /// Deletes a job with its pending transcript, because the audio no longer exists.
     #[async_macros::boxed]
     pub async fn discard_transcript(&self, job: &TranscriptJob) -> Result<(), Error> {
-        let mut tx = self.begin_for(&job.tenant).await?;
+        let mut tx = self.begin_for(job.tenant.as_ref()).await?;
         if job.remove(&mut tx).await? {
             delete(&mut tx, &[job.transcript_id]).await?;
         }
@@ -180,7 +180,7 @@ impl Database {
     /// current time.
     async fn claim_transcript(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         selected: &str,
         now_ms: u64,
     ) -> Result<Option<TranscriptJob>, Error> {
@@ -200,7 +200,7 @@ impl Database {
 
         let ClaimedJob { transcript_id, lease, attempts, turns_done, draft } = job;
         Ok(source.map(|source| TranscriptJob {
-            tenant: tenant.to_owned(),
+            tenant: tenant.into_owned(),
             source_id: source.recording_id.max(source.voicemail_id),
             call_id: source.call_id,
             language: source.language,

@@ -36,7 +36,7 @@ impl Database {
         webhooks: &[WebhookSubscription],
         now_ms: u64,
     ) -> Result<bool, Error> {
-        let mut tx = self.begin_for(&job.tenant).await?;
+        let mut tx = self.begin_for(job.tenant.as_ref()).await?;
         if !job.remove(&mut tx).await? {
             return tx.rollback().await.map(|()| false);
         }
@@ -51,13 +51,14 @@ impl Database {
             insert_text(&mut tx, job, transcript, row.started_at_ms).await?;
             text_index::insert(&mut tx, job.transcript_id).await?;
             if !transcript.categories.is_empty() {
-                change_feed::record_calls(&mut tx, &job.tenant, vec![row.call_id.clone()]).await?;
+                change_feed::record_calls(&mut tx, job.tenant.as_ref(), vec![row.call_id.clone()])
+                    .await?;
             }
             let event = (WebhookEventType::TranscriptReady, event_data(&row, transcript));
             webhook_outbox::enqueue_worker_event(
                 &mut tx,
                 webhooks,
-                &job.tenant,
+                job.tenant.as_ref(),
                 &row.call_id,
                 event,
                 now_ms,
@@ -87,7 +88,8 @@ async fn insert_text(
     transcript: &Transcript,
     started_ms: u64,
 ) -> Result<(), Error> {
-    let (id, tenant) = (job.transcript_id, job.tenant.as_str());
+    let id = job.transcript_id;
+    let tenant = job.tenant.as_ref();
     let segments = transcript.segments.iter().zip(1_i64..).map(|(segment, position)| {
         vec![
             ("transcript_id", id.into()),

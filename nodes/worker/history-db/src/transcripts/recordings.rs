@@ -1,6 +1,6 @@
 //! Keeps the transcripts in step with their recordings. Each function needs the tenant's lock.
 
-use api_types::erasure::is_external_party;
+use api_types::{TenantName, erasure::is_external_party};
 
 use super::{delete, queue_jobs};
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
 /// customer refused consent gets none, even if a legal hold keeps the audio.
 pub(crate) async fn queue_recording(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
     now_ms: u64,
 ) -> Result<(), Error> {
@@ -31,7 +31,7 @@ pub(crate) async fn queue_recording(
 /// Deletes the transcripts of one or more recordings.
 pub(crate) async fn delete_for_recordings(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recordings: &[u64],
 ) -> Result<(), Error> {
     let sql = format!(
@@ -54,7 +54,7 @@ pub(crate) async fn delete_for_recordings(
 /// Removes the numbers of external parties from a transcript, after the recording has lost them.
 pub(crate) async fn remove_external_parties(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     recording: u64,
 ) -> Result<(), Error> {
     let sql = "UPDATE stored_transcripts

@@ -1,9 +1,12 @@
 //! Keeps the transcripts in step with voicemail, whose records may repeat or arrive out of order.
 //! Each function needs the tenant's lock.
 
-use api_types::v1::{
-    ErasedCall, JournalVoicemail, Record, VoicemailRecord, VoicemailState, journal_change,
-    record::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        ErasedCall, JournalVoicemail, Record, VoicemailRecord, VoicemailState, journal_change,
+        record::Kind,
+    },
 };
 
 use super::{delete, queue_jobs};
@@ -31,13 +34,13 @@ pub(crate) async fn store_voicemails(
         match voicemail.state() {
             // A voicemail also becomes new again when an agent gives it back.
             VoicemailState::New if voicemail.left_ms == record.at_ms => {
-                queue(tx, &tenant, voicemail).await?;
+                queue(tx, tenant.as_ref(), voicemail).await?;
             }
             VoicemailState::Deleted => {
                 let (id, left_ms) = (voicemail.message, voicemail.left_ms);
-                if remove_voicemail(tx, &tenant, id.cast_signed(), left_ms).await? {
+                if remove_voicemail(tx, tenant.as_ref(), id.cast_signed(), left_ms).await? {
                     let deleted = JournalVoicemail { voicemail: id, left_ms };
-                    tx.record(&tenant, journal_change::Kind::VoicemailDeleted(deleted));
+                    tx.record(tenant.as_ref(), journal_change::Kind::VoicemailDeleted(deleted));
                 }
             }
             _ => {}
@@ -49,7 +52,7 @@ pub(crate) async fn store_voicemails(
 /// Deletes the transcripts of the voicemail that an erased person has left.
 pub(crate) async fn erase_voicemails(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), Error> {
     let sql = "SELECT @columns FROM stored_transcripts
@@ -69,14 +72,14 @@ pub(crate) async fn erase_voicemails(
 
 async fn queue(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     voicemail: &VoicemailRecord,
 ) -> Result<(), Error> {
     let (id, left_ms) = (voicemail.message.cast_signed(), voicemail.left_ms);
     let erasures = stored_erasures(tx, [voicemail.call].into()).await?;
-    let is_erased = erasures
-        .iter()
-        .any(|(owner, erased)| owner == tenant && erases_audio(erased, voicemail.call, left_ms));
+    let is_erased = erasures.iter().any(|(owner, erased)| {
+        owner.as_ref() == tenant && erases_audio(erased, voicemail.call, left_ms)
+    });
     let known = format!(
         "{WITH_ID} AND started_at >= $3 UNION ALL SELECT voicemail_id FROM deleted_voicemails
         WHERE tenant = $1 AND voicemail_id = $2 AND left_ms = $4"
@@ -110,7 +113,7 @@ async fn queue(
 /// Deletes a voicemail's transcript for good, and returns whether it had one.
 pub(crate) async fn remove_voicemail(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     id: i64,
     left_ms: u64,
 ) -> Result<bool, Error> {

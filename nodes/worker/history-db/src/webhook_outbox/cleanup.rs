@@ -25,7 +25,7 @@ const WEBHOOKS_MAX: usize = 20;
 sql_row! {
     struct CleanupRow {
         webhook_id: i64,
-        tenant: String,
+        tenant: TenantName,
         name: String,
         created_ms: u64 as Wrapping,
         old_rows: u64 = COMPUTED,
@@ -93,12 +93,12 @@ impl Database {
             self.fetch_all(&sql, &[Value::Time(expired_ms), Value::Time(old_ms)]).await?;
         let existing = cleanup.existing.iter();
         let existing: BTreeSet<_> = existing
-            .map(|it| (TenantName::new(&it.tenant).display_name(), it.name.as_str(), it.created_ms))
+            .map(|it| (TenantName::new(&it.tenant), it.name.as_str(), it.created_ms))
             .collect();
         let webhooks = rows.iter().filter_map(|row| {
             let created_ms = row.created_ms;
             let is_deleted = created_ms < cleanup.as_of_ms
-                && !existing.contains(&(row.tenant.as_str(), row.name.as_str(), created_ms));
+                && !existing.contains(&(row.tenant.as_ref(), row.name.as_str(), created_ms));
             (is_deleted || row.old_rows > 0).then_some((row.webhook_id, is_deleted))
         });
         Ok(webhooks.collect())
@@ -109,7 +109,7 @@ impl Database {
 /// remain.
 pub(crate) async fn expire(
     transaction: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     before_ms: u64,
 ) -> Result<bool, Error> {
     let mut has_more = false;
@@ -123,7 +123,7 @@ pub(crate) async fn expire(
 /// been sent. Returns their number.
 pub(crate) async fn erase_calls(
     transaction: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     call_ids: &[String],
 ) -> Result<u64, Error> {
     let mut erased = 0;
@@ -149,7 +149,7 @@ pub(crate) async fn erase_calls(
 /// Locks a tenant's webhooks, and returns the events of a call.
 pub(crate) async fn events_of_call(
     transaction: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     call_id: &str,
 ) -> Result<Vec<LoggedEvent>, Error> {
     let webhooks = lock_webhooks_of(transaction, tenant).await?;
@@ -161,7 +161,7 @@ pub(crate) async fn events_of_call(
 /// Locks a tenant's webhooks in the same order as `enqueue`.
 async fn lock_webhooks_of(
     transaction: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
 ) -> Result<Vec<WebhookRow>, Error> {
     let sql = "SELECT webhook_id FROM webhooks WHERE tenant = $1 ORDER BY name, webhook_id";
     let mut rows = Vec::new();

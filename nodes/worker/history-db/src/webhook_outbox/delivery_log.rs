@@ -15,7 +15,7 @@ const REPLAY_SCAN_ROWS: i64 = 100_000;
 
 sql_row! {
     pub(super) struct StatusRow {
-        tenant: String,
+        tenant: TenantName,
         name: String,
         created_ms: u64 as Wrapping,
         backlog: i64,
@@ -154,7 +154,7 @@ impl Database {
         if selected.is_empty() {
             return Ok(result);
         }
-        let tenant = TenantName::new(&webhook.tenant).display_name();
+        let tenant = TenantName::new(&webhook.tenant);
         let mut transaction = self.begin_for(tenant).await?;
         let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
             return Ok(WebhookBatchResult::default());
@@ -217,7 +217,7 @@ pub(super) fn status_of(row: StatusRow) -> WebhookStatus {
         _ => (WebhookState::Active, String::new()),
     };
     WebhookStatus {
-        tenant: TenantName::new(&tenant).wire_name().to_owned(),
+        tenant: tenant.wire_name().to_owned(),
         name,
         created_ms,
         state: state.into(),

@@ -109,14 +109,14 @@ impl Event {
             }
             _ => return None,
         };
-        let body = body(event_type.name(), record.at_ms, &record.tenant, data);
+        let body = body(event_type.name(), record.at_ms, TenantName::new(&record.tenant), data);
         Some(Self { event_type, subject, occurred_ms: record.at_ms, body })
     }
 
     /// Returns an event that comes from a worker instead of a record.
     pub(super) fn from_worker(
         event_type: WebhookEventType,
-        tenant: &str,
+        tenant: TenantName<&str>,
         call_id: &str,
         data: Json,
         at_ms: u64,
@@ -150,7 +150,7 @@ pub(super) fn test_body(webhook: &WebhookSubscription, now_ms: u64) -> String {
         direction: CallDirection::Inbound.into(),
         ..CallEventRecord::default()
     };
-    body("webhook.test", now_ms, &webhook.tenant, call_event_data(&call))
+    body("webhook.test", now_ms, TenantName::new(&webhook.tenant), call_event_data(&call))
 }
 
 fn type_of(record: &Record) -> Option<WebhookEventType> {
@@ -199,7 +199,9 @@ fn call_event_data(event: &CallEventRecord) -> Json {
 /// Returns a CDR's fields with the same values as its row in the view `contacts`.
 fn contact_data(call: &CallRecord) -> Json {
     let result = ("result", Value::from(call_result(call, &timeline(call)).name()));
-    let columns = contact_row("", call, &call.team, "").into_iter().chain([result]);
+    // The tenant and the disposition are placeholders, because their columns are omitted.
+    let columns =
+        contact_row(TenantName::DEFAULT, call, &call.team, "").into_iter().chain([result]);
     let fields =
         columns.filter(|(name, _)| !OMITTED_COLUMNS.contains(name)).map(|(name, value)| {
             let value = match value {
@@ -220,10 +222,10 @@ fn contact_data(call: &CallRecord) -> Json {
 }
 
 /// Wraps an event's data. Empty text becomes `null`, as it does in the database.
-fn body(event_type: &str, at_ms: u64, tenant: &str, mut data: Json) -> String {
+fn body(event_type: &str, at_ms: u64, tenant: TenantName<&str>, mut data: Json) -> String {
     let fields = data.as_object_mut().into_iter().flat_map(|fields| fields.values_mut());
     fields.filter(|value| value.as_str() == Some("")).for_each(|value| *value = Json::Null);
-    data["tenant"] = TenantName::new(tenant).display_name().into();
+    data["tenant"] = tenant.display_name().into();
     format!(r#"{{"type":"{event_type}","timestamp":"{}","data":{data}}}"#, time_text(at_ms))
 }
 

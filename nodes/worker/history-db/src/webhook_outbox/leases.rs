@@ -98,7 +98,7 @@ impl Database {
     ) -> Result<Vec<ClaimedDelivery>, Error> {
         // A database that has gone back in time can hold events of people who have been erased.
         let mut transaction = match limits {
-            Some(_) => self.begin_checked(TenantName::new(&webhook.tenant).display_name()).await?,
+            Some(_) => self.begin_checked(TenantName::new(&webhook.tenant)).await?,
             None => self.begin().await?,
         };
         let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
@@ -130,7 +130,7 @@ impl Database {
         webhook: &WebhookSubscription,
         now_ms: u64,
     ) -> Result<(), Error> {
-        let tenant = TenantName::new(&webhook.tenant).display_name();
+        let tenant = TenantName::new(&webhook.tenant);
         let mut transaction = self.begin_for(tenant).await?;
         let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
             return Ok(());

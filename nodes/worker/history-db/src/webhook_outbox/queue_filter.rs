@@ -56,7 +56,7 @@ pub(super) async fn accepts_event(
     let Some(recording) = event.data["recording_id"].as_str() else { return Ok(false) };
     let sql = "SELECT name FROM recording_participants
         WHERE tenant = $1 AND recording_id = $2 AND kind = 'queue'";
-    let tenant = TenantName::new(&webhook.tenant).display_name();
+    let tenant = TenantName::new(&webhook.tenant);
     let queues: Vec<String> =
         transaction.fetch_all(sql, &[tenant.into(), recording.into()]).await?;
     Ok(queues.iter().any(|queue| is_listed(queue)))

@@ -343,8 +343,9 @@ async fn erasure_and_retention_delete_events(outbox: Outbox) {
     outbox.enqueue(&[(3, "c1")]).await;
     let mut transaction = outbox.database.begin().await.expect("a transaction starts");
     let calls = ["0000000000000001".to_owned()];
-    assert_eq!(erase_calls(&mut transaction, "erasure", &calls).await, Ok(3));
-    assert_eq!(expire(&mut transaction, "erasure", START_MS + 1).await, Ok(false));
+    let tenant = TenantName::new("erasure");
+    assert_eq!(erase_calls(&mut transaction, tenant, &calls).await, Ok(3));
+    assert_eq!(expire(&mut transaction, tenant, START_MS + 1).await, Ok(false));
     transaction.commit().await.expect("the transaction commits");
     outbox.respond(&in_progress, 200).await;
     assert_eq!(outbox.logged(WebhookDeliveryState::Unspecified, "").await, ["c1"]);

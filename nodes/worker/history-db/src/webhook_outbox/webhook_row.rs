@@ -121,9 +121,5 @@ impl WebhookRow {
 
 fn identity(webhook: &WebhookSubscription) -> [Value; 3] {
     let created_ms = webhook.created_ms.cast_signed();
-    [
-        TenantName::new(&webhook.tenant).display_name().into(),
-        webhook.name.as_str().into(),
-        created_ms.into(),
-    ]
+    [TenantName::new(&webhook.tenant).into(), webhook.name.as_str().into(), created_ms.into()]
 }

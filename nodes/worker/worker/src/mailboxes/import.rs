@@ -75,8 +75,9 @@ impl Importer {
         if self.pending.is_empty() && !connection.wait_for_mail(mailbox.deadline).await? {
             return Ok(());
         }
-        let (tenant, inbox) = (mailbox.operation.tenant.clone(), mailbox.operation.inbox.clone());
-        let stored = Box::pin(mailbox.store.mailbox_cursor(&tenant, &inbox)).await?;
+        let tenant = mailbox.tenant;
+        let inbox = mailbox.operation.inbox.clone();
+        let stored = Box::pin(mailbox.store.mailbox_cursor(tenant, &inbox)).await?;
         let folder =
             Folder { uid_validity: connection.uid_validity, highest_uid: connection.highest_uid };
         let cursor = resume(stored, &mailbox.settings, mailbox.operation.created_ms, &folder);
@@ -87,7 +88,7 @@ impl Importer {
 
         let outcome = self.import_pending(mailbox, connection).await;
         if stored != Some(self.cursor) {
-            Box::pin(mailbox.store.set_mailbox_cursor(&tenant, &inbox, &self.cursor)).await?;
+            Box::pin(mailbox.store.set_mailbox_cursor(tenant, &inbox, &self.cursor)).await?;
         }
         outcome
     }

@@ -15,10 +15,10 @@ impl Mailbox<'_> {
         email: Email,
         is_fresh: bool,
     ) -> Result<(), MailboxError> {
-        let (tenant, settings) = (&self.operation.tenant, &self.settings);
+        let settings = &self.settings;
         let mut answered = None;
         if let Some(id) = email.references.last() {
-            answered = Box::pin(self.store.referenced_reply(tenant, id)).await?;
+            answered = Box::pin(self.store.referenced_reply(self.tenant, id)).await?;
         }
         let answered_text =
             answered.map(|reply| format!("{}\n{}", reply.text, signature(settings, &reply)));
@@ -50,7 +50,7 @@ impl Mailbox<'_> {
             ..NewMessage::default()
         };
 
-        let stored = self.store.append(tenant, &self.operation.subscriptions, vec![message]);
+        let stored = self.store.append(self.tenant, &self.operation.subscriptions, vec![message]);
         let stored = Box::pin(stored).await?.pop().unwrap_or_default();
         if !stored.refusal.is_empty() {
             return Err(format!("an e-mail cannot be stored: {}", stored.refusal).into());

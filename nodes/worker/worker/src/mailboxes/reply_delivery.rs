@@ -47,9 +47,10 @@ pub(super) struct ReplySender {
 impl ReplySender {
     /// Sends the due replies or waits for one, until the task's deadline.
     pub(super) async fn step(&mut self, mailbox: &mut Mailbox<'_>) -> Result<(), MailboxError> {
-        let (tenant, inbox) = (mailbox.operation.tenant.clone(), mailbox.operation.inbox.clone());
+        let tenant = mailbox.tenant;
+        let inbox = mailbox.operation.inbox.clone();
         let is_checked = self.checked_at.is_some_and(|at| at.elapsed() < CHECK_INTERVAL);
-        while is_checked && !mailbox.store.has_due_replies(&tenant, &inbox).await? {
+        while is_checked && !mailbox.store.has_due_replies(tenant, &inbox).await? {
             sleep(POLL_INTERVAL).await;
             if Instant::now() >= mailbox.deadline {
                 return Ok(());
@@ -62,7 +63,7 @@ impl ReplySender {
         mailbox.result.is_working = true;
         let mut is_idle = true;
         // One claim at a time leaves at most one outcome unknown if the worker dies.
-        while let Some(claimed) = mailbox.store.claim_replies(&tenant, &inbox, 1).await?.pop() {
+        while let Some(claimed) = mailbox.store.claim_replies(tenant, &inbox, 1).await?.pop() {
             is_idle = false;
             let is_sent = Box::pin(send(mailbox, &mut session, claimed)).await?;
             if !is_sent || Instant::now() >= mailbox.deadline {
@@ -101,9 +102,7 @@ async fn send(
     let change = DeliveryChange { conversation, number, ..change };
     mailbox.count(label);
     let mut attempts = 1;
-    while let Err(error) =
-        mailbox.store.finish_reply(&mailbox.operation.tenant, change.clone()).await
-    {
+    while let Err(error) = mailbox.store.finish_reply(mailbox.tenant, change.clone()).await {
         if attempts == FINISH_ATTEMPTS {
             return Err(error.into());
         }

@@ -89,7 +89,7 @@ pub(super) async fn read(
 
 async fn find(context: &TaskContext, id: u64) -> Result<Option<CallRecording>, RecordingError> {
     let (database, task) = (&context.resources.database, &context.task);
-    Ok(database.recording(&task.tenant, task.visibility.as_ref(), id).await?)
+    Ok(database.recording(context.tenant(), task.visibility.as_ref(), id).await?)
 }
 
 fn is_wav(recording: &CallRecording) -> bool {

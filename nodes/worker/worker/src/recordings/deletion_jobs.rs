@@ -58,7 +58,7 @@ pub(super) async fn delete_chunks(
 /// shared objects takes a missing slice key as proof of that.
 async fn require_final_in_store(context: &TaskContext, id: u64) -> Result<(), RecordingError> {
     let resources = &context.resources;
-    let indexed = resources.database.indexed_recording(&context.task.tenant, id).await?;
+    let indexed = resources.database.indexed_recording(context.tenant(), id).await?;
     let Some(stored) = indexed.stored() else {
         // This writes the marker, unless the deletion has reached the database before the recording's
         // start, which the marker's name needs. An erasure must not wait for that.
@@ -92,7 +92,7 @@ pub(super) async fn delete_orphans(
         return Ok(wait(job, ORPHAN_STEP_MS));
     }
     // While retention is suspended, the database may lack recordings that a reindex will add.
-    if context.resources.database.is_retention_suspended(&job.tenant).await? {
+    if context.resources.database.is_retention_suspended(job.tenant.as_ref()).await? {
         return Ok(wait(job, ORPHAN_STEP_MS));
     }
     let store = &context.resources.store;

@@ -134,12 +134,13 @@ impl JobRunner {
         reports: mpsc::UnboundedSender<RunReport>,
         deadline: Instant,
     ) -> Result<bool, RecordingError> {
-        let (database, tenant) = (&context.resources.database, &context.task.tenant);
+        let database = &context.resources.database;
+        let tenant = context.tenant();
         while Instant::now() < deadline {
-            let waiting = timeout_at(deadline, group.slots.acquire(tenant));
+            let waiting = timeout_at(deadline, group.slots.acquire(tenant.display_name()));
             let Ok(Ok(first)) = waiting.await else { break };
             let mut slots = vec![first];
-            slots.extend(std::iter::from_fn(|| group.slots.try_acquire(tenant)));
+            slots.extend(std::iter::from_fn(|| group.slots.try_acquire(tenant.display_name())));
             let jobs = database
                 .claim_recording_jobs(tenant, group.kinds, slots.len(), context.now_ms())
                 .await?;
@@ -151,7 +152,7 @@ impl JobRunner {
                 let (context, reports) = (Arc::clone(context), reports.clone());
                 running.spawn(async move {
                     let work = run_traced(&context, &job);
-                    if let Some(report) = on_behalf_of(&job.tenant, work).await {
+                    if let Some(report) = on_behalf_of(job.tenant.display_name(), work).await {
                         // The task that started the job may have ended.
                         let _ = reports.send(report);
                     }

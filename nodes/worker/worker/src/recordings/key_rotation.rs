@@ -13,7 +13,8 @@ const BATCH_KEYS: usize = if cfg!(test) { 2 } else { 200 };
 pub(super) async fn rewrap_data_keys(
     context: &TaskContext,
 ) -> Result<RecordingProgress, RecordingError> {
-    let (resources, tenant) = (&context.resources, &context.task.tenant);
+    let resources = &context.resources;
+    let tenant = context.tenant();
     let version = context.keys().newest_public_key()?.version;
     let (mut progress, mut last) = (RecordingProgress::default(), None);
     loop {

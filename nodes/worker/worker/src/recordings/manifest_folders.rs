@@ -143,7 +143,7 @@ pub(super) async fn delete_with_manifest(
         lock => lock,
     };
     if lock.is_some() {
-        database.queue_locked_file(&context.task.tenant, file.recording, &file.to_string()).await?;
+        database.queue_locked_file(context.tenant(), file.recording, &file.to_string()).await?;
     }
     Ok(lock)
 }

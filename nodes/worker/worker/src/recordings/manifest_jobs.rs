@@ -46,7 +46,8 @@ pub(super) fn key_fingerprint(context: &TaskContext) -> String {
 pub(super) async fn sync_erasures(
     context: &TaskContext,
 ) -> Result<RecordingProgress, RecordingError> {
-    let (database, tenant) = (&context.resources.database, &context.task.tenant);
+    let database = &context.resources.database;
+    let tenant = context.tenant();
     let mut pending = database.pending_recording_erasures(tenant).await?;
     let mut progress = RecordingProgress {
         has_more: pending.len() > ERASURES_MAX,

@@ -61,8 +61,7 @@ pub(super) async fn sync(
     recording: u64,
     folder: Option<RecordingFolder>,
 ) -> Result<Synced, RecordingError> {
-    let read_index =
-        || context.resources.database.indexed_recording(&context.task.tenant, recording);
+    let read_index = || context.resources.database.indexed_recording(context.tenant(), recording);
     let mut indexed = read_index().await?;
     let (was_stored, mut has_adopted) = (indexed.stored().is_some(), false);
     for _ in 0..PASSES_MAX {
@@ -103,7 +102,7 @@ pub(super) async fn write_first_manifest(
 ) -> Result<(), RecordingError> {
     let object = &assembled.file.object;
     let database = &context.resources.database;
-    let indexed = database.indexed_recording(&context.task.tenant, object.recording).await?;
+    let indexed = database.indexed_recording(context.tenant(), object.recording).await?;
     // If the recording has been deleted, publishing the file will fail.
     let (Some(stored), Some(file)) = (indexed.stored(), FileName::parse(&object.name)) else {
         return Ok(());
@@ -139,7 +138,7 @@ impl Pass<'_> {
         let (context, indexed, found) = (self.context, self.indexed, self.found);
         let (database, task) = (&context.resources.database, &context.task);
         if found.has_marker && indexed.stored().is_some() {
-            database.adopt_deletion(&task.tenant, indexed.id).await?;
+            database.adopt_deletion(context.tenant(), indexed.id).await?;
             return Ok(None);
         }
         let hold = found.legal_hold();
@@ -158,7 +157,7 @@ impl Pass<'_> {
         let Some(stored) = indexed.stored().filter(|_| !indexed.is_behind(&offered)) else {
             let webhooks = &task.subscriptions;
             database
-                .adopt_manifest(&task.tenant, indexed, &offered, webhooks, context.now_ms())
+                .adopt_manifest(context.tenant(), indexed, &offered, webhooks, context.now_ms())
                 .await?;
             return Ok(None);
         };

@@ -45,7 +45,8 @@ async fn try_read(
     manifest: Option<&RecordingManifest>,
 ) -> Result<Attempt, RecordingError> {
     let (resources, task) = (&context.resources, &context.task);
-    let file = resources.database.recording_file(&task.tenant, task.visibility.as_ref(), range.id);
+    let file =
+        resources.database.recording_file(context.tenant(), task.visibility.as_ref(), range.id);
     let file = file.await?.ok_or_else(|| {
         refusal(
             range,

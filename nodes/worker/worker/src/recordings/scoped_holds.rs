@@ -16,7 +16,8 @@ pub(super) async fn create(
     context: &TaskContext,
     wanted: &ScopedLegalHold,
 ) -> Result<CreateLegalHoldResponse, RecordingError> {
-    let (database, tenant) = (&context.resources.database, &context.task.tenant);
+    let database = &context.resources.database;
+    let tenant = context.tenant();
     let hold = database.create_scoped_hold(tenant, wanted).await?;
 
     let (_, count) = tokio::join!(
@@ -36,7 +37,7 @@ pub(super) async fn release(
     context: &TaskContext,
     id: u64,
 ) -> Result<Option<ScopedLegalHold>, RecordingError> {
-    let released = context.resources.database.release_scoped_hold(&context.task.tenant, id).await?;
+    let released = context.resources.database.release_scoped_hold(context.tenant(), id).await?;
     if released.is_some() {
         let _ = timeout(OPTIONAL_STEP_TIMEOUT, sync(context)).await;
     }
@@ -46,7 +47,8 @@ pub(super) async fn release(
 /// Gives the database and the store the holds that they lack, and deletes obsolete copies. It fails
 /// if the database may still lack a hold, and retention must not run then.
 pub(super) async fn sync(context: &TaskContext) -> Result<(), RecordingError> {
-    let (resources, tenant) = (&context.resources, &context.task.tenant);
+    let resources = &context.resources;
+    let tenant = context.tenant();
     let database = &resources.database;
     let names: BTreeSet<String> =
         resources.store.list_objects(&folder(context)).await?.into_iter().collect();
@@ -61,7 +63,7 @@ pub(super) async fn sync(context: &TaskContext) -> Result<(), RecordingError> {
         let hold = resources.master_keys.decrypt_object::<ScopedLegalHold>(name, &object)?.message;
         database.adopt_scoped_hold(tenant, &hold).await?;
         tracing::info!(
-            tenant,
+            tenant = tenant.display_name(),
             hold = format!("{id:016x}"),
             "took a legal hold from the recording store"
         );
@@ -79,6 +81,7 @@ pub(super) async fn sync(context: &TaskContext) -> Result<(), RecordingError> {
     for name in names.difference(&current).filter(|name| hold_id(name).is_some()) {
         // A bucket with Object Lock refuses this for a while, which endangers no recording.
         if let Err(error) = resources.store.delete_object(name).await {
+            let tenant = tenant.display_name();
             tracing::debug!(tenant, %error, "cannot delete an obsolete copy of a legal hold yet");
         }
     }

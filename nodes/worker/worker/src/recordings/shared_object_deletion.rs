@@ -50,7 +50,7 @@ struct Run<'a> {
 /// Makes sure that the job runs soon.
 pub(super) async fn queue(context: &TaskContext) -> Result<(), RecordingError> {
     let (database, due_ms) = (&context.resources.database, context.now_ms() + INTERVAL_MS);
-    Ok(database.queue_shared_object_deletion(&context.task.tenant, due_ms).await?)
+    Ok(database.queue_shared_object_deletion(context.tenant(), due_ms).await?)
 }
 
 pub(super) async fn run(context: &TaskContext) -> Result<JobOutcome, RecordingError> {

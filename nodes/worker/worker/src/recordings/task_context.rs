@@ -5,6 +5,7 @@ use std::{
     time::Instant,
 };
 
+use api_types::TenantName;
 use fair_share::{FairSemaphore, Limits, current_tenant};
 use health::DependencyKind;
 use history_db::Database;
@@ -104,6 +105,11 @@ impl TaskContext {
     /// Returns the time by the node's clock, so that the clocks of workers need not agree on leases.
     pub(super) fn now_ms(&self) -> u64 {
         self.task.now_ms.saturating_add(self.received.elapsed().as_millis() as u64)
+    }
+
+    /// Returns the task's tenant. It has no meaning in `ListDue`, which covers all tenants.
+    pub(super) fn tenant(&self) -> TenantName<&str> {
+        TenantName::new(&self.task.tenant)
     }
 
     /// Returns true if the store has manifests, which begins with `cordctl upgrade finish`.

@@ -23,6 +23,7 @@ use std::{
     time::SystemTime,
 };
 
+use api_types::TenantName;
 use history_db::{Database, testing::TestDatabase};
 use proto::v1::{
     CallRecording, LegalHoldChange, Record, RecordingChannel, RecordingChunk, RecordingGapCause,
@@ -264,7 +265,8 @@ impl Tenant {
     }
 
     async fn find(&self, id: u64) -> Option<CallRecording> {
-        self.db.recording(&self.name(), None, id).await.expect("the query succeeds")
+        let tenant = TenantName::new(&self.name);
+        self.db.recording(tenant, None, id).await.expect("the query succeeds")
     }
 
     async fn count(&self, table: &str) -> i64 {

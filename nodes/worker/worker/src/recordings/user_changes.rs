@@ -33,12 +33,13 @@ pub(super) async fn delete(
     {
         return Err(error);
     }
-    let recording = database.delete_recording(&task.tenant, task.visibility.as_ref(), id).await?;
+    let recording =
+        database.delete_recording(context.tenant(), task.visibility.as_ref(), id).await?;
     if !has_manifests {
         return Ok(recording);
     }
 
-    let indexed = database.indexed_recording(&task.tenant, id).await?;
+    let indexed = database.indexed_recording(context.tenant(), id).await?;
     if recording.as_ref().is_some_and(|it| it.legal_hold.is_empty()) {
         if !matches!(indexed.entry, IndexEntry::Deleted { .. }) {
             let reason = "the recording has changed while it was being deleted; try again";
@@ -57,7 +58,8 @@ pub(super) async fn set_legal_hold(
 ) -> Result<Option<CallRecording>, RecordingError> {
     let (database, task) = (&context.resources.database, &context.task);
     let has_store = context.has_manifests().await? && try_sync(context, change.id).await.is_some();
-    let recording = database.set_legal_hold(&task.tenant, task.visibility.as_ref(), change).await?;
+    let recording =
+        database.set_legal_hold(context.tenant(), task.visibility.as_ref(), change).await?;
     let is_gone = has_store && try_sync(context, change.id).await == Some(IndexChange::Removed);
     Ok(recording.filter(|_| !is_gone))
 }
@@ -70,7 +72,7 @@ pub(super) async fn release_legal_hold(
     let (database, task) = (&context.resources.database, &context.task);
     let has_store = context.has_manifests().await? && try_sync(context, change.id).await.is_some();
     let released =
-        database.release_legal_hold(&task.tenant, task.visibility.as_ref(), change).await?;
+        database.release_legal_hold(context.tenant(), task.visibility.as_ref(), change).await?;
     if has_store {
         try_sync(context, change.id).await;
     }

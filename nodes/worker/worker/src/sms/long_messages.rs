@@ -8,7 +8,10 @@
 
 use std::collections::BTreeMap;
 
-use api_types::sms::{InboundPart, REASSEMBLY_MS, join_parts};
+use api_types::{
+    TenantName,
+    sms::{InboundPart, REASSEMBLY_MS, join_parts},
+};
 use history_db::{Error, conversations::MessageStore};
 use proto::v1::{SmsInbound, SmsProvider};
 use sha2::{Digest as _, Sha256};
@@ -34,7 +37,11 @@ pub(super) struct LongMessage {
 impl LongMessage {
     /// Deletes the parts of a stored message. Parts that remain become overdue, and their message is
     /// then recognised by its ID.
-    pub(super) async fn delete(self, store: &MessageStore, tenant: &str) -> Result<(), Error> {
+    pub(super) async fn delete(
+        self,
+        store: &MessageStore,
+        tenant: TenantName<&str>,
+    ) -> Result<(), Error> {
         // The first part has the ID, so it goes last.
         for name in self.names.iter().rev() {
             store.delete_fragment(tenant, name).await?;
@@ -47,7 +54,7 @@ impl LongMessage {
 /// before the part is added.
 pub(super) async fn displaced_by(
     store: &MessageStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     message: &SmsInbound,
     part: &InboundPart,
 ) -> Result<Option<LongMessage>, Error> {
@@ -68,7 +75,7 @@ pub(super) async fn displaced_by(
 /// Stores a part, and returns its message if that is now complete.
 pub(super) async fn add(
     store: &MessageStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     message: &SmsInbound,
     part: &InboundPart,
     now_ms: u64,
@@ -88,7 +95,7 @@ pub(super) async fn add(
 /// Returns a provider's messages whose parts have waited too long, or with `is_all` every message.
 pub(super) async fn overdue(
     store: &MessageStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     provider: &SmsProvider,
     is_all: bool,
     now_ms: u64,
@@ -161,21 +168,22 @@ mod tests {
             ("A1 A2 A2 B1 B2", 3_000, "A1A2 …A2 B1B2"),
             ("A2 A1", 3_000, "A1A2"),
         ] {
+            let tenant = TenantName::DEFAULT;
             let (mut texts, mut now_ms) = (Vec::new(), 0);
             let mut route = async |long: Option<LongMessage>| {
                 let Some(long) = long else { return Ok(()) };
                 texts.push(long.message.text.clone());
-                long.delete(&store, "").await
+                long.delete(&store, tenant).await
             };
             for text in parts.split(' ') {
                 let (number, units) = (text.as_bytes()[1] - b'0', text.encode_utf16().collect());
                 let part = InboundPart { reference: 7, total: 2, number, units };
                 now_ms += gap_ms;
-                route(displaced_by(&store, "", &message, &part).await?).await?;
-                route(add(&store, "", &message, &part, now_ms).await?).await?;
+                route(displaced_by(&store, tenant, &message, &part).await?).await?;
+                route(add(&store, tenant, &message, &part, now_ms).await?).await?;
             }
             let later_ms = now_ms + REPLACEMENT_WAIT_MS;
-            route(overdue(&store, "", &SmsProvider::default(), false, later_ms).await?.pop())
+            route(overdue(&store, tenant, &SmsProvider::default(), false, later_ms).await?.pop())
                 .await?;
             assert_eq!(texts.join(" "), expected, "{parts}");
         }

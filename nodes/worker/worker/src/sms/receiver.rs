@@ -96,7 +96,7 @@ impl Receiver {
             Err(failure) => Err(failure.clone()),
         };
         if let (Ok(()), Err(failure)) = (&stored, &passed_on) {
-            let tenant = &self.scope.tenant;
+            let tenant = self.scope.tenant.display_name();
             tracing::warn!(tenant, ?failure, "cannot store SMS in their inbox; refusing them");
         }
 
@@ -118,7 +118,7 @@ impl Receiver {
         let Some(store) = &self.store else { return Ok(()) };
         // Without its inbox, a message gets its remaining parts elsewhere.
         let is_all = !self.inboxes.contains_key(&provider.name);
-        let tenant = &self.scope.tenant;
+        let tenant = self.scope.tenant.as_ref();
         let overdue = long_messages::overdue(store, tenant, provider, is_all, now_ms()).await;
         for long in overdue.map_err(database_failure)? {
             self.store_whole_messages(store, vec![long.message.clone()]).await?;
@@ -155,7 +155,8 @@ impl Receiver {
         };
         let inbox = self.inbox_of(message)?;
         let SmsInbound { from, text, .. } = &*message;
-        let content = format!("{:?}", (&self.scope.tenant, &inbox.name, from, text, part));
+        let content =
+            format!("{:?}", (self.scope.tenant.display_name(), &inbox.name, from, text, part));
         let hash: ContentHash = Sha256::digest(content).into();
 
         let random = || generate(&SystemRandom::new()).map(|it| u64::from_be_bytes(it.expose()));
@@ -180,7 +181,7 @@ impl Receiver {
         let store = self.store.as_ref().ok_or_else(|| {
             temporary("an SMS inbox needs --recording-store on every worker that has the database")
         })?;
-        let tenant = &self.scope.tenant;
+        let tenant = self.scope.tenant.as_ref();
         let (mut messages, mut completed) = (Vec::new(), Vec::new());
         for delivery in deliveries {
             match delivery {
@@ -238,11 +239,12 @@ impl Receiver {
         if new.is_empty() {
             return Ok(());
         }
-        let appended = store.append(&self.scope.tenant, &self.scope.webhooks, new);
+        let appended = store.append(self.scope.tenant.as_ref(), &self.scope.webhooks, new);
         for stored in Box::pin(appended).await.map_err(database_failure)? {
             // A repetition would be refused too, and the SMS log has the message.
             if !stored.refusal.is_empty() {
-                let (tenant, reason) = (&self.scope.tenant, &stored.refusal);
+                let tenant = self.scope.tenant.display_name();
+                let reason = &stored.refusal;
                 tracing::warn!(tenant, reason, "an inbox refused an SMS; see `cordctl sms list`");
             }
         }

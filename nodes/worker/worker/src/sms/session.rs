@@ -155,7 +155,8 @@ async fn send_until_stopped(sender: &Arc<Sender>, session: &Session, stop: &watc
                 // the session gets them reported as unknown.
                 Err(error) => {
                     if failures == 0 {
-                        let (tenant, provider) = (&scope.tenant, &provider.name);
+                        let tenant = scope.tenant.display_name();
+                        let provider = &provider.name;
                         tracing::warn!(tenant, provider, %error, "stopped sending SMS: database error");
                     }
                     (is_ending, failures) = (true, failures + 1);

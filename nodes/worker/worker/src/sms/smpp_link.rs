@@ -78,7 +78,8 @@ pub(super) async fn run(
     mut submissions: mpsc::Receiver<Submission>,
     state: watch::Sender<SessionState>,
 ) {
-    let (tenant, provider) = (config.receiver.scope.tenant.as_str(), config.provider.name.as_str());
+    let tenant = config.receiver.scope.tenant.display_name();
+    let provider = config.provider.name.as_str();
     let mut delay = RECONNECT_DELAYS.0;
     loop {
         let started = Instant::now();

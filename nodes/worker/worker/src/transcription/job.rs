@@ -78,7 +78,8 @@ impl JobRunner<'_> {
         let reason = "the worker with the STT engine has no --recording-store";
         let archive = archive.ok_or_else(|| JobError::Temporary(reason.to_owned()))?;
         let transcribing = Box::pin(async {
-            let recording = self.database.recording(&job.tenant, None, job.source_id).await?;
+            let recording =
+                self.database.recording(job.tenant.as_ref(), None, job.source_id).await?;
             let recording = recording.ok_or(JobError::LeaseLost)?;
             let audio = SpeechAudio::of_recording(archive, self.task, &recording, job.turns_done);
             self.transcribe(job.clone(), audio, Some(&recording)).await

@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use api_types::{
+    TenantName,
     message_limits::{CONVERSATION_ATTACHMENT_BYTES_MAX, CONVERSATION_MESSAGES_MAX},
     v1::{
         AttachmentObject, Conversation, ConversationMessage, ConversationMessageKind as Kind,
@@ -60,7 +61,7 @@ pub(super) type Sender = (String, String);
 /// Builds one journal entry.
 pub(super) struct Planner<'a> {
     pub(super) tx: &'a mut Transaction,
-    pub(super) tenant: &'a str,
+    pub(super) tenant: TenantName<&'a str>,
     pub(super) now_ms: u64,
     key: hmac::Key,
     /// The conversation and the number of each known message ID.

@@ -1,7 +1,11 @@
 //! Commits a transaction together with its journal entries.
 
-use api_types::v1::{
-    DatabaseRewind, JournalEntry, JournalRecovery, JournalTotal, journal_total, journal_write::Kind,
+use api_types::{
+    TenantName,
+    v1::{
+        DatabaseRewind, JournalEntry, JournalRecovery, JournalTotal, journal_total,
+        journal_write::Kind,
+    },
 };
 
 use super::{TenantJournal, TransactionJournal};
@@ -28,7 +32,7 @@ async fn append_and_commit(mut tx: Transaction, journal: TransactionJournal) -> 
         if !suspension_reasons.is_empty() {
             let rewind = Some(DatabaseRewind { suspension_reasons, ..DatabaseRewind::default() });
             let recovery = JournalRecovery { rewind, ..JournalRecovery::default() };
-            client.write(&tenant, Kind::Recover(recovery)).await?;
+            client.write(tenant.as_ref(), Kind::Recover(recovery)).await?;
             row.reported_position = row.position + 1;
         }
         if entry == JournalEntry::default() {
@@ -36,16 +40,16 @@ async fn append_and_commit(mut tx: Transaction, journal: TransactionJournal) -> 
         }
 
         for total in &mut entry.totals {
-            total.total = raise_total(&mut tx, &tenant, total).await?;
+            total.total = raise_total(&mut tx, tenant.as_ref(), total).await?;
         }
         row.position += 1;
         row.written_ms = system_time_ms();
-        row.write(&mut tx, &tenant).await?;
+        row.write(&mut tx, tenant.as_ref()).await?;
 
         entry.position = row.position;
         entry.id = random_id()?;
         let is_acknowledged = is_acknowledged_to_user(&entry);
-        client.write(&tenant, Kind::Append(entry)).await?;
+        client.write(tenant.as_ref(), Kind::Append(entry)).await?;
         appended.push((tenant, row.position, is_acknowledged));
     }
     tx.end("COMMIT").await?;
@@ -53,7 +57,8 @@ async fn append_and_commit(mut tx: Transaction, journal: TransactionJournal) -> 
     for (tenant, position, is_acknowledged) in appended {
         // Only a confirmed entry counts as lost in a rewind, so a user must hear if this fails.
         let client = client.clone();
-        let confirming = async move { client.write(&tenant, Kind::Confirm(position)).await };
+        let confirming =
+            async move { client.write(tenant.as_ref(), Kind::Confirm(position)).await };
         if is_acknowledged {
             confirming.await?;
         } else {
@@ -72,7 +77,7 @@ fn is_acknowledged_to_user(entry: &JournalEntry) -> bool {
 /// Adds an amount to a stored total, and returns the sum.
 async fn raise_total(
     tx: &mut Transaction,
-    tenant: &str,
+    tenant: TenantName<&str>,
     amount: &JournalTotal,
 ) -> Result<u64, Error> {
     let sql = "INSERT INTO journal_totals (tenant, kind, subject, total) VALUES ($1, $2, $3, $4)

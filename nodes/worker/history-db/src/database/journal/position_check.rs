@@ -6,7 +6,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use api_types::v1::{DatabaseCheck, JournalEntry, JournalHead};
+use api_types::{
+    TenantName,
+    v1::{DatabaseCheck, JournalEntry, JournalHead},
+};
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
@@ -22,21 +25,21 @@ const EARLY_HEADS_AGE_MAX: Duration = Duration::from_secs(5);
 /// The heads that the journal had before a transaction began.
 struct EarlyHeads {
     database: String,
-    by_tenant: BTreeMap<String, JournalHead>,
+    by_tenant: BTreeMap<TenantName, JournalHead>,
     read_at: Instant,
 }
 
 impl Database {
     /// Starts a transaction that holds a tenant's lock. If the database has gone back in time, the
     /// tenant's rows are repaired first.
-    pub(crate) async fn begin_for(&self, tenant: &str) -> Result<Transaction, Error> {
+    pub(crate) async fn begin_for(&self, tenant: TenantName<&str>) -> Result<Transaction, Error> {
         self.begin_for_all(&[tenant]).await
     }
 
     /// Starts a transaction like [`Self::begin_for`], for several tenants.
     pub(crate) fn begin_for_all<'a>(
         &'a self,
-        tenants: &'a [&'a str],
+        tenants: &'a [TenantName<&'a str>],
     ) -> BoxFuture<'a, Result<Transaction, Error>> {
         Box::pin(async move {
             if let Some(heads) = self.read_early_heads(tenants).await? {
@@ -55,7 +58,7 @@ impl Database {
     /// for deletions that no entry in the journal follows.
     pub(crate) fn begin_strictly<'a>(
         &'a self,
-        tenants: &'a [&'a str],
+        tenants: &'a [TenantName<&'a str>],
     ) -> BoxFuture<'a, Result<Transaction, Error>> {
         Box::pin(async move {
             for _ in 0..=RECOVERIES_MAX {
@@ -82,7 +85,7 @@ impl Database {
     /// rows have every acknowledged change. It usually needs no lock.
     pub(crate) fn begin_checked<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
     ) -> BoxFuture<'a, Result<Transaction, Error>> {
         Box::pin(async move {
             let heads = self.read_early_heads(&[tenant]).await?;
@@ -108,8 +111,9 @@ impl Database {
             return Ok(());
         }
         let stored = PositionRow::all_positions(self).await?;
-        for (tenant, position) in &check.positions {
-            if stored.get(tenant) != Some(position) {
+        for (name, position) in &check.positions {
+            let tenant = TenantName::new(name);
+            if stored.get(&tenant.into_owned()) != Some(position) {
                 self.begin_strictly(&[tenant]).await?.rollback().await?;
             }
         }
@@ -120,21 +124,25 @@ impl Database {
     pub(crate) async fn read_journal(
         &self,
         tx: &mut Transaction,
-        tenants: &[&str],
+        tenants: &[TenantName<&str>],
     ) -> Result<(), Error> {
         let Some(service) = self.journal().filter(|_| tx.has_journal_tables()) else {
             return Ok(());
         };
         let Some((database, rows)) = PositionRow::read(tx, tenants).await? else { return Ok(()) };
         let client = JournalClient { service, database };
-        let heads = client.read(rows.keys().cloned().collect(), None).await?.heads;
+        let in_row_order: Vec<_> = rows.keys().map(TenantName::as_ref).collect();
+        let heads = client.read(&in_row_order, None).await?.heads;
         self.journaled_id.get_or_init(|| client.database.clone());
         attach(tx, client, rows, heads);
         Ok(())
     }
 
     /// Returns `None` until a transaction has shown that the database uses the journal.
-    async fn read_early_heads(&self, tenants: &[&str]) -> Result<Option<EarlyHeads>, Error> {
+    async fn read_early_heads(
+        &self,
+        tenants: &[TenantName<&str>],
+    ) -> Result<Option<EarlyHeads>, Error> {
         let (Some(service), Some(database)) = (self.journal(), self.journaled_id.get()) else {
             return Ok(None);
         };
@@ -142,11 +150,10 @@ impl Database {
             return Ok(None);
         }
         let read_at = Instant::now();
-        let names: Vec<String> = tenants.iter().map(|tenant| (*tenant).to_owned()).collect();
         let client = JournalClient { service, database: database.clone() };
         // The server behind the URL may have another database now, which a strict read finds out.
-        let Ok(reply) = client.read(names.clone(), None).await else { return Ok(None) };
-        let by_tenant = names.into_iter().zip(reply.heads).collect();
+        let Ok(reply) = client.read(tenants, None).await else { return Ok(None) };
+        let by_tenant = tenants.iter().map(|tenant| tenant.into_owned()).zip(reply.heads).collect();
         Ok(Some(EarlyHeads { database: client.database, by_tenant, read_at }))
     }
 
@@ -161,7 +168,7 @@ impl Database {
         let Some(service) = self.journal().filter(|_| tx.has_journal_tables()) else {
             return Ok(false);
         };
-        let tenants: Vec<&str> = early.by_tenant.keys().map(String::as_str).collect();
+        let tenants: Vec<_> = early.by_tenant.keys().map(TenantName::as_ref).collect();
         let Some((database, rows)) = PositionRow::read(tx, &tenants).await? else {
             return Ok(false);
         };
@@ -185,7 +192,7 @@ impl Database {
     }
 
     /// Recovers a tenant in a task of its own, so that a long recovery outlasts the caller's deadline.
-    async fn recover(&self, tenant: String) -> Result<(), Error> {
+    async fn recover(&self, tenant: TenantName) -> Result<(), Error> {
         let Some((_, recover)) = self.journal else { return Ok(()) };
         tokio::spawn(recover(self.clone(), tenant)).await.map_err(|_| Error::stopping())?
     }
@@ -195,7 +202,7 @@ impl Database {
 fn attach(
     tx: &mut Transaction,
     client: JournalClient,
-    rows: BTreeMap<String, PositionRow>,
+    rows: BTreeMap<TenantName, PositionRow>,
     heads: Vec<JournalHead>,
 ) {
     let mut tenants = BTreeMap::new();

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
+
 use crate::{Database, Error, Transaction, row};
 
 /// How far a tenant's rows have got in the journal. A tenant without a row is at position 0.
@@ -37,23 +39,23 @@ sql_row! {
 
     struct TenantPosition {
         database: String = "i.id",
-        tenant: String = "$1",
+        tenant: TenantName = "$1",
         has_number_hashes: bool = "EXISTS (SELECT 1 FROM do_not_call_hashes h WHERE h.tenant = $1)",
         row: PositionRow as OrDefault,
     }
 
-    struct StoredPosition { tenant: String, position: u64 }
+    struct StoredPosition { tenant: TenantName, position: u64 }
 }
 
 impl PositionRow {
     /// Returns the database's ID and the tenants' rows, or `None` if no tenant is given.
     pub(super) async fn read(
         tx: &mut Transaction,
-        tenants: &[&str],
-    ) -> Result<Option<(String, BTreeMap<String, Self>)>, Error> {
+        tenants: &[TenantName<&str>],
+    ) -> Result<Option<(String, BTreeMap<TenantName, Self>)>, Error> {
         let sql = "SELECT p.@columns FROM database_identity i
             LEFT JOIN journal_positions p ON p.tenant = $1";
-        let tenants: BTreeSet<&str> = tenants.iter().copied().collect();
+        let tenants: BTreeSet<_> = tenants.iter().copied().collect();
         let keys: Vec<_> = tenants.iter().map(|it| vec![(*it).into()]).collect();
         let rows: Vec<TenantPosition> = match keys.as_slice() {
             [key] => tx.fetch_by_key(sql, key).await?,
@@ -68,13 +70,17 @@ impl PositionRow {
         Ok(database.map(|database| (database, by_tenant.collect())))
     }
 
-    pub(super) async fn all_positions(db: &Database) -> Result<BTreeMap<String, u64>, Error> {
+    pub(super) async fn all_positions(db: &Database) -> Result<BTreeMap<TenantName, u64>, Error> {
         let sql = "SELECT @columns FROM journal_positions";
         let rows: Vec<StoredPosition> = db.fetch_status(sql, &[]).await?;
         Ok(rows.into_iter().map(|row| (row.tenant, row.position)).collect())
     }
 
-    pub(super) async fn write(&self, tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+    pub(super) async fn write(
+        &self,
+        tx: &mut Transaction,
+        tenant: TenantName<&str>,
+    ) -> Result<(), Error> {
         let rows = vec![row::encode(self, [("tenant", tenant.into())])];
         tx.upsert("journal_positions", &["tenant"], &[], rows).await
     }

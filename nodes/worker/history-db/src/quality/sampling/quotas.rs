@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
+
 use super::{AgentCall, CONTACTS_PER_STEP, SETTLE_MS, Sampler, selection};
 use crate::{
     Database, Error, Transaction, Value,
@@ -34,7 +36,7 @@ sql_row! {
 /// Returns the names of a tenant's rules that have selected calls in a period that has ended.
 pub(super) async fn rules_with_due_calls(
     db: &Database,
-    tenant: &str,
+    tenant: TenantName<&str>,
     now_ms: u64,
 ) -> Result<BTreeSet<String>, Error> {
     let sql = "SELECT DISTINCT rule FROM sampled_calls

@@ -1,6 +1,9 @@
 //! Decides which calls match a rule, and gives each of them a random rank.
 
-use api_types::v1::{SamplingDirection, SamplingRecording, SamplingRule};
+use api_types::{
+    TenantName,
+    v1::{SamplingDirection, SamplingRecording, SamplingRule},
+};
 use ring::digest::{SHA256, digest};
 
 use crate::{Error, Transaction, quality::handled_calls::HandledCall};
@@ -26,9 +29,13 @@ pub(super) fn matches(rule: &SamplingRule, call: &HandledCall) -> bool {
 
 /// Returns what makes a rule's ranks its own. It contains the database's random ID, so that agents
 /// cannot work out which of their calls will be selected.
-pub(super) async fn seed(tx: &mut Transaction, tenant: &str, rule: &str) -> Result<String, Error> {
+pub(super) async fn seed(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    rule: &str,
+) -> Result<String, Error> {
     let database: String = tx.fetch_one("SELECT id FROM database_identity", &[]).await?;
-    Ok(format!("{database}/{tenant}/{rule}"))
+    Ok(format!("{database}/{}/{rule}", tenant.display_name()))
 }
 
 /// Returns a number that is random, but the same whenever a rule considers an agent's call again.

@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use api_types::v1::{GetAgentReportRequest, HistoryQueryTask};
+use api_types::{
+    TenantName,
+    v1::{GetAgentReportRequest, HistoryQueryTask},
+};
 
-use crate::{Database, Error};
+use crate::{Database, Error, queries::tenant_of};
 
 /// Where the names come from.
 pub(super) enum Candidates {
@@ -25,7 +28,7 @@ impl Candidates {
             Some(BTreeSet::from([filter.agent.clone()]))
         } else if !filter.team.is_empty() && has_team_members {
             let sql = "SELECT agent FROM team_members WHERE tenant = $1 AND team = $2";
-            let key = [task.tenant.as_str().into(), filter.team.as_str().into()];
+            let key = [tenant_of(task).into(), filter.team.as_str().into()];
             Some(BTreeSet::from_iter(db.fetch_all(sql, &key).await?))
         } else {
             None
@@ -43,7 +46,7 @@ impl Candidates {
     pub(super) async fn next(
         &self,
         db: &Database,
-        tenant: &str,
+        tenant: TenantName<&str>,
         after: &str,
         count: usize,
     ) -> Result<Vec<String>, Error> {

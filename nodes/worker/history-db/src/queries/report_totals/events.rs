@@ -7,6 +7,7 @@
 use std::ops::Range;
 
 use api_types::{
+    TenantName,
     call_statistics::INTERVAL_MS,
     v1::{CallPart, CallRecord, CallSegment, Channel, ConversationContactRecord, SegmentKind},
 };
@@ -19,7 +20,7 @@ use crate::{
 
 /// A period that an agent spent in wrap-up.
 pub(crate) struct WrapUp {
-    pub(crate) tenant: String,
+    pub(crate) tenant: TenantName,
     pub(crate) agent: String,
     pub(crate) team: String,
     /// The queue of the preceding conversation, if it had one.
@@ -29,7 +30,7 @@ pub(crate) struct WrapUp {
 
 /// A customer's score, and whom it counts for.
 pub(crate) struct SurveyScore<'a> {
-    pub(crate) tenant: &'a str,
+    pub(crate) tenant: TenantName<&'a str>,
     pub(crate) queue: &'a str,
     pub(crate) agent: &'a str,
     pub(crate) team: &'a str,
@@ -39,7 +40,8 @@ pub(crate) struct SurveyScore<'a> {
 
 impl<'a> Batch<'a> {
     pub(super) fn add_events(&mut self, contact: &'a NewContact<'_>) {
-        let (tenant, call) = (contact.tenant.as_str(), contact.call);
+        let tenant = contact.tenant.as_ref();
+        let call = contact.call;
         if self.has_visits {
             for segment in contact.segments.iter() {
                 match segment.kind() {
@@ -63,7 +65,8 @@ impl<'a> Batch<'a> {
 
     pub(super) fn add_score(&mut self, score: &SurveyScore<'a>) {
         let SurveyScore { tenant, queue, agent, team, score, at_ms } = *score;
-        let names = [("tenant", tenant), ("queue", queue), ("agent", agent), ("team", team)];
+        let names =
+            [("tenant", tenant.display_name()), ("queue", queue), ("agent", agent), ("team", team)];
         let calls = Counters { csat_responses: 1, csat_sum: score.into(), ..Counters::default() };
         self.count(tenant, &names, at_ms, &Totals { calls, ..Totals::default() });
     }
@@ -72,7 +75,7 @@ impl<'a> Batch<'a> {
     /// for the agent who had accepted the conversation last.
     fn add_messages(
         &mut self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         call: &CallRecord,
         text: &ConversationContactRecord,
     ) {
@@ -80,7 +83,7 @@ impl<'a> Batch<'a> {
             let part = call.parts.iter().rfind(|part| part.from_ms <= at_ms);
             let segment = call.segments.iter().rfind(|segment| segment.from_ms <= at_ms);
             let names = [
-                ("tenant", tenant),
+                ("tenant", tenant.display_name()),
                 ("queue", segment.map_or(call.queue.as_str(), |it| it.queue.as_str())),
                 ("agent", part.map_or("", |it| it.agent.as_str())),
                 ("team", part.map_or("", |it| it.team.as_str())),
@@ -101,7 +104,8 @@ impl<'a> Batch<'a> {
     }
 
     pub(super) fn add_wrap_up(&mut self, wrap_up: &'a WrapUp) {
-        let WrapUp { tenant, agent, team, queue, period } = wrap_up;
+        let WrapUp { agent, team, queue, period, .. } = wrap_up;
+        let tenant = wrap_up.tenant.as_ref();
         let time = |ms| totals(VisitCounters { wrap_up_ms: limited(ms), ..Default::default() });
         self.count_for_queue(tenant, queue, period.end, &time(period.end - period.start));
 
@@ -115,7 +119,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    fn add_visit(&mut self, tenant: &'a str, visit: &CallSegment) {
+    fn add_visit(&mut self, tenant: TenantName<&'a str>, visit: &CallSegment) {
         // The return after a wait for the customer continues a visit that has been answered.
         if visit.requeued && self.channel != Channel::Voice {
             return;
@@ -141,7 +145,12 @@ impl<'a> Batch<'a> {
         self.count_for_queue(tenant, &visit.queue, visit.until_ms, &end);
     }
 
-    fn add_conversation(&mut self, tenant: &'a str, call: &CallRecord, talk: &CallSegment) {
+    fn add_conversation(
+        &mut self,
+        tenant: TenantName<&'a str>,
+        call: &CallRecord,
+        talk: &CallSegment,
+    ) {
         let part = conversations::part_of(call, talk);
         let hold_ms = limited(part.map_or(0, |part| part.hold_ms));
         let talk_ms = limited(duration_ms(talk)).saturating_sub(hold_ms);
@@ -162,9 +171,16 @@ impl<'a> Batch<'a> {
     }
 
     /// Adds counters to a queue, and to the tenant, whose figures are the sum of its queues.
-    fn count_for_queue(&mut self, tenant: &'a str, queue: &str, at_ms: u64, counts: &Totals) {
+    fn count_for_queue(
+        &mut self,
+        tenant: TenantName<&'a str>,
+        queue: &str,
+        at_ms: u64,
+        counts: &Totals,
+    ) {
         if !queue.is_empty() {
-            self.count(tenant, &[("tenant", tenant), ("queue", queue)], at_ms, counts);
+            let names = [("tenant", tenant.display_name()), ("queue", queue)];
+            self.count(tenant, &names, at_ms, counts);
         }
     }
 }

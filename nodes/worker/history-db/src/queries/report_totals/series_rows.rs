@@ -3,13 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use api_types::TenantName;
+
 use super::Counters;
 use crate::{
     Error, Transaction, Value, columns::name, contacts::NewContact, row::NamedValues,
     statement::key_equals,
 };
 
-sql_row! { struct ContactKey { contact_id: i64, tenant: String } }
+sql_row! { struct ContactKey { contact_id: i64, tenant: TenantName } }
 
 /// The changes that one batch makes to `stored_contact_series`.
 #[derive(Default)]
@@ -24,13 +26,17 @@ impl SeriesRows {
     pub(super) fn add(&mut self, contact: &NewContact<'_>, queue: &str, counts: &Counters) {
         let (is_first_contact, is_repeat) = (counts.first_contacts > 0, counts.repeat_calls > 0);
         if is_first_contact || is_repeat {
-            let tenant = contact.tenant.as_str();
+            let tenant = contact.tenant.as_ref();
             self.added.push(row(contact.contact_id, tenant, queue, is_first_contact, is_repeat));
         }
     }
 
-    pub(super) fn mark_unresolved(&mut self, (tenant, number): &(String, String), started_ms: u64) {
-        let key = vec![tenant.as_str().into(), number.as_str().into(), Value::Time(started_ms)];
+    pub(super) fn mark_unresolved(
+        &mut self,
+        (tenant, number): &(TenantName, String),
+        started_ms: u64,
+    ) {
+        let key = vec![tenant.into(), number.as_str().into(), Value::Time(started_ms)];
         self.unresolved.push(key);
     }
 
@@ -43,17 +49,24 @@ impl SeriesRows {
             key_equals(tx.dialect(), "caller_key", "$2")
         );
         let found: Vec<ContactKey> = tx.fetch_each(&sql, self.unresolved).await?;
-        let found: BTreeMap<i64, String> =
+        let found: BTreeMap<i64, TenantName> =
             found.into_iter().map(|it| (it.contact_id, it.tenant)).collect();
 
         // Unlike an UPDATE statement, a conflict uses the primary key whatever the statistics say.
-        let rows = found.iter().map(|(id, tenant)| row(*id, tenant, "", false, false)).collect();
+        let rows =
+            found.iter().map(|(id, tenant)| row(*id, tenant.as_ref(), "", false, false)).collect();
         let update = "ON CONFLICT (contact_id) DO UPDATE SET is_resolved = FALSE";
         tx.insert("stored_contact_series", rows, update).await
     }
 }
 
-fn row(id: i64, tenant: &str, queue: &str, is_first_contact: bool, is_repeat: bool) -> NamedValues {
+fn row(
+    id: i64,
+    tenant: TenantName<&str>,
+    queue: &str,
+    is_first_contact: bool,
+    is_repeat: bool,
+) -> NamedValues {
     vec![
         ("contact_id", id.into()),
         ("tenant", tenant.into()),

@@ -41,8 +41,8 @@ impl Outbox {
     }
 
     async fn is_listed(&self, number: &str) -> bool {
-        let mut tx = self.db.begin_for("main").await.expect("a transaction starts");
-        let is_listed = do_not_call::contains(&mut tx, "main", number).await;
+        let mut tx = self.db.begin_for(TenantName::DEFAULT).await.expect("a transaction starts");
+        let is_listed = do_not_call::contains(&mut tx, TenantName::DEFAULT, number).await;
         tx.rollback().await.expect("the transaction ends");
         is_listed.expect("the database works")
     }
@@ -102,8 +102,8 @@ async fn start_lifts_neither_a_users_entry_nor_another_number() {
         outbox.answers_to(inbound(number, "STOP")).await;
     }
     let entry = DoNotCallEntry { number: ADA.into(), source: "user".into(), ..Default::default() };
-    let mut tx = outbox.db.begin_for("main").await.expect("a transaction starts");
-    do_not_call::add(&mut tx, "main", &[entry]).await.expect("the database works");
+    let mut tx = outbox.db.begin_for(TenantName::DEFAULT).await.expect("a transaction starts");
+    do_not_call::add(&mut tx, TenantName::DEFAULT, &[entry]).await.expect("the database works");
     tx.commit().await.expect("the transaction commits");
 
     assert!(outbox.answers_to(inbound(ADA, "START")).await.is_empty());
@@ -171,7 +171,7 @@ async fn doubtful_reply_waits_for_a_decision() {
         assert!(outbox.is_listed(BOB).await);
         assert_eq!(outbox.states().await.iter().filter(|state| *state == "queued").count(), 0);
 
-        let other = SmsScope { tenant: "acme".into(), webhooks: Vec::new() };
+        let other = SmsScope { tenant: TenantName::new("acme").into_owned(), webhooks: Vec::new() };
         let review = SmsReview { id: pending[0].id, is_opt_out: true, ..SmsReview::default() };
         assert_eq!(outbox.db.review_sms(&other, &review, NOW).await, Ok(Ok(None)));
     }
@@ -270,7 +270,7 @@ async fn rewind_keeps_decided_opt_outs_and_repeats_no_confirmation() {
 async fn plain_request_is_honoured_before_the_upgrade_is_finished() {
     for database in TestDatabase::both() {
         let db = database.open_before_upgrade();
-        let scope = SmsScope { tenant: "main".into(), webhooks: Vec::new() };
+        let scope = SmsScope { tenant: TenantName::DEFAULT.into_owned(), webhooks: Vec::new() };
         let session = poll(&db, &scope, NOW).await.1.remove(0);
         let outbox = Outbox { db, scope, session };
         outbox.send(ADA, "").await.expect("the message is queued");

@@ -8,7 +8,7 @@ use crate::conversations::{ClaimedReply, reply_id_left};
 const ADA: &str = "ada@example.com";
 
 pub(super) async fn claim(worker: &Worker) -> Vec<ClaimedReply> {
-    worker.store.claim_replies(&worker.tenant, "email", 10).await.expect("the claim succeeds")
+    worker.store.claim_replies(worker.tenant(), "email", 10).await.expect("the claim succeeds")
 }
 
 pub(super) fn outcome(claimed: &ClaimedReply, state: MessageDeliveryState) -> DeliveryChange {
@@ -17,7 +17,7 @@ pub(super) fn outcome(claimed: &ClaimedReply, state: MessageDeliveryState) -> De
 }
 
 async fn finish(worker: &Worker, change: DeliveryChange) {
-    worker.store.finish_reply(&worker.tenant, change).await.expect("the outcome is stored");
+    worker.store.finish_reply(worker.tenant(), change).await.expect("the outcome is stored");
 }
 
 pub(super) async fn threads_need_the_sender_and_the_topic(worker: &Worker) {
@@ -78,7 +78,7 @@ pub(super) async fn replies_are_claimed_once_and_in_order(worker: &Worker) {
     assert_eq!((&*first.reply.attachments[0].data, first.earlier.len()), (&b"a"[..], 1));
     let retry = outcome(first, MessageDeliveryState::Queued);
     finish(worker, DeliveryChange { retry_at_ms: system_time_ms() + 60_000, ..retry }).await;
-    assert_eq!(worker.store.has_due_replies(&worker.tenant, "email").await, Ok(false));
+    assert_eq!(worker.store.has_due_replies(worker.tenant(), "email").await, Ok(false));
     worker.execute("UPDATE email_outbox SET due_at = '2020-01-01T00:00:00.000Z'").await;
     finish(worker, outcome(&claim(worker).await[0], MessageDeliveryState::Sent)).await;
 
@@ -93,9 +93,9 @@ pub(super) async fn replies_are_claimed_once_and_in_order(worker: &Worker) {
     assert_eq!(states, ["", "sent", "unknown", "failed", "sending"]);
 
     let cursor = MailboxCursor { last_uid: 7, ..MailboxCursor::default() };
-    assert_eq!(worker.store.set_mailbox_cursor(&worker.tenant, "email", &cursor).await, Ok(()));
-    assert_eq!(worker.store.mailbox_cursor(&worker.tenant, "email").await, Ok(Some(cursor)));
-    assert_eq!(worker.store.mailbox_cursor(&worker.tenant, "other").await, Ok(None));
+    assert_eq!(worker.store.set_mailbox_cursor(worker.tenant(), "email", &cursor).await, Ok(()));
+    assert_eq!(worker.store.mailbox_cursor(worker.tenant(), "email").await, Ok(Some(cursor)));
+    assert_eq!(worker.store.mailbox_cursor(worker.tenant(), "other").await, Ok(None));
 }
 
 pub(super) async fn autoresponder_gets_one_acknowledgement(worker: &Worker) {

@@ -246,13 +246,13 @@ impl World {
     }
 
     async fn send_mail(&mut self, worker: &Worker, rng: &mut fastrand::Rng) {
-        let claimed = worker.store.claim_replies(&worker.tenant, "email", 2).await;
+        let claimed = worker.store.claim_replies(worker.tenant(), "email", 2).await;
         for claimed in claimed.unwrap_or_default() {
             let is_refused = rng.u8(..4) == 0;
             assert!(is_refused || self.mailed.insert(claimed.reply.text.clone()), "{claimed:?}");
             let state =
                 if is_refused { MessageDeliveryState::Queued } else { MessageDeliveryState::Sent };
-            drop(worker.store.finish_reply(&worker.tenant, outcome(&claimed, state)).await);
+            drop(worker.store.finish_reply(worker.tenant(), outcome(&claimed, state)).await);
         }
     }
 

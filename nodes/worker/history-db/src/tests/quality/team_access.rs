@@ -96,12 +96,12 @@ async fn contacts(db: &Database, visibility: &HistoryVisibility) -> [Vec<u64>; 2
 
 async fn recordings(db: &Database, visibility: &HistoryVisibility) -> [Vec<u64>; 3] {
     let search = async |search: RecordingSearch| -> Vec<u64> {
-        let page = db.search_recordings("main", Some(visibility), &search).await;
+        let page = db.search_recordings(MAIN, Some(visibility), &search).await;
         page.expect("the search succeeds").recordings.iter().rev().map(|it| it.id).collect()
     };
     let mut shown = Vec::new();
     for call in CALLS {
-        let found = db.recording("main", Some(visibility), call).await;
+        let found = db.recording(MAIN, Some(visibility), call).await;
         shown.extend(found.expect("the query succeeds").map(|_| call));
     }
     let by_queue = RecordingSearch { queue: "support".into(), ..RecordingSearch::default() };
@@ -240,7 +240,7 @@ async fn manifest_restores_the_teams_of_a_recording_into_an_empty_database() {
     let source = TestDatabase::sqlite();
     let source = source.open();
     Box::pin(store_calls(&source)).await;
-    let indexed = source.indexed_recording("main", 2).await.expect("the query succeeds");
+    let indexed = source.indexed_recording(MAIN, 2).await.expect("the query succeeds");
     let mut manifest = indexed.stored().cloned().expect("the recording is stored");
     assert_eq!(manifest.teams, ["retail", "wealth"]);
     manifest.file = "file".into();
@@ -248,16 +248,16 @@ async fn manifest_restores_the_teams_of_a_recording_into_an_empty_database() {
     for test in TestDatabase::both() {
         let db = test.open();
         assert_eq!(db.has_journal_tables().await, Ok(true));
-        let seen = db.indexed_recording("main", 2).await.expect("the query succeeds");
+        let seen = db.indexed_recording(MAIN, 2).await.expect("the query succeeds");
         assert_eq!(seen.entry, IndexEntry::Missing);
-        assert_eq!(db.adopt_manifest("main", &seen, &manifest, &[], START_MS).await, Ok(true));
+        assert_eq!(db.adopt_manifest(MAIN, &seen, &manifest, &[], START_MS).await, Ok(true));
 
-        let adopted = db.indexed_recording("main", 2).await.expect("the query succeeds");
+        let adopted = db.indexed_recording(MAIN, 2).await.expect("the query succeeds");
         assert_eq!(adopted.stored().map(|it| &it.teams), Some(&manifest.teams));
         for (visibility, may_play) in
             [(supervisor("wealth", &[]), true), (supervisor("loans", &["anna"]), false)]
         {
-            let file = db.recording_file("main", Some(&visibility), 2).await;
+            let file = db.recording_file(MAIN, Some(&visibility), 2).await;
             assert_eq!(file.expect("the query succeeds").is_some(), may_play, "{visibility:?}");
         }
     }

@@ -16,12 +16,12 @@ async fn short_jobs_run_while_another_transaction_has_the_tenant() {
     store(&db, "main", (1..=3).map(ended)).await;
     publish_all(&db).await;
 
-    let mut other = db.begin_for("main").await.expect("the database works");
+    let mut other = db.begin_for(MAIN).await.expect("the database works");
     let first = "UPDATE recording_jobs SET waited_ms = 1 WHERE recording_id = '0000000000000001'";
     other.execute(first, &[]).await.expect("the database works");
 
     let work = async {
-        let jobs = db.claim_recording_jobs("main", &[JobKind::DeleteChunks], 9, LATER_MS).await;
+        let jobs = db.claim_recording_jobs(MAIN, &[JobKind::DeleteChunks], 9, LATER_MS).await;
         let mut finished = Vec::new();
         for job in jobs.expect("the database works") {
             assert_eq!(db.end_recording_job(&job, &JobOutcome::Done, LATER_MS).await, Ok(true));
@@ -35,7 +35,7 @@ async fn short_jobs_run_while_another_transaction_has_the_tenant() {
     assert_eq!(finished, [2, 3]);
 
     other.commit().await.expect("the database works");
-    let left = db.claim_recording_jobs("main", &[JobKind::DeleteChunks], 9, LATER_MS).await;
+    let left = db.claim_recording_jobs(MAIN, &[JobKind::DeleteChunks], 9, LATER_MS).await;
     assert_eq!(
         left.expect("the database works").iter().map(|job| job.recording).collect::<Vec<_>>(),
         [1]
@@ -50,7 +50,7 @@ async fn concurrent_workers_claim_each_job_once() {
     let worker = async |limit| {
         let (db, mut claimed) = (test.open(), Vec::new());
         for _ in 0..200 {
-            let jobs = db.claim_recording_jobs("main", &[JobKind::Assemble], limit, LATER_MS).await;
+            let jobs = db.claim_recording_jobs(MAIN, &[JobKind::Assemble], limit, LATER_MS).await;
             let jobs = jobs.expect("the database works");
             if jobs.is_empty() {
                 break;

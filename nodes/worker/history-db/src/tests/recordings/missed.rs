@@ -39,7 +39,7 @@ async fn durations(db: &Database, id: u64) -> [Option<u64>; 3] {
 async fn found(db: &Database, change: fn(&mut RecordingSearch)) -> Vec<u64> {
     let mut search = RecordingSearch::default();
     change(&mut search);
-    let page = db.search_recordings("main", None, &search).await.expect("the search succeeds");
+    let page = db.search_recordings(MAIN, None, &search).await.expect("the search succeeds");
     assert!(page.recordings.iter().all(|recording| recording.stopped_ms.is_some()));
     page.recordings.iter().rev().map(|recording| recording.id).collect()
 }

@@ -49,18 +49,18 @@ fn called_back(call: u64) -> CallRecord {
 }
 
 async fn create(db: &Database, hold: ScopedLegalHold) -> u64 {
-    db.create_scoped_hold("main", &hold).await.expect("the hold is placed").id
+    db.create_scoped_hold(MAIN, &hold).await.expect("the hold is placed").id
 }
 
 async fn release(db: &Database, id: u64) {
-    assert!(db.release_scoped_hold("main", id).await.expect("it succeeds").is_some());
+    assert!(db.release_scoped_hold(MAIN, id).await.expect("it succeeds").is_some());
 }
 
 /// Runs a round of retention with a period of one day, and returns the remaining recordings.
 async fn expire(db: &Database) -> Vec<u64> {
     let mut rules = RecordingExpiry { default_days: 1, ..RecordingExpiry::default() };
     for _ in 0..100 {
-        let progress = db.expire_recordings("main", &rules, START_MS + 9 * DAY_MS).await;
+        let progress = db.expire_recordings(MAIN, &rules, START_MS + 9 * DAY_MS).await;
         let progress = progress.expect("the batch succeeds");
         if !progress.has_more {
             return stored_ids(db).await;
@@ -74,7 +74,7 @@ async fn expire(db: &Database) -> Vec<u64> {
 async fn resume(db: &Database, now_ms: u64) -> Vec<u64> {
     let mut cursor = String::new();
     for _ in 0..100 {
-        let progress = db.resume_erasures("main", &cursor, now_ms).await.expect("it succeeds");
+        let progress = db.resume_erasures(MAIN, &cursor, now_ms).await.expect("it succeeds");
         if !progress.has_more {
             return stored_ids(db).await;
         }
@@ -107,21 +107,21 @@ async fn holds_on_one_recording_are_independent_even_before_the_upgrade() {
         store(&db, "", [of_person(1, "support")]).await;
         let change = |reason: &str| LegalHoldChange { id: 1, reason: reason.into() };
         for reason in ["case A", "case B", "case A"] {
-            db.set_legal_hold("main", None, &change(reason)).await.expect("it succeeds");
+            db.set_legal_hold(MAIN, None, &change(reason)).await.expect("it succeeds");
         }
         assert_eq!(get(&db, 1).await.expect("it exists").legal_hold, "case A; case B");
         assert_eq!(erase(&db).await.kept_recordings[0].legal_holds.len(), 2);
 
         for ambiguous in ["", "case C"] {
-            let refused = db.release_legal_hold("main", None, &change(ambiguous)).await;
+            let refused = db.release_legal_hold(MAIN, None, &change(ambiguous)).await;
             assert!(matches!(refused, Err(Error::InvalidRequest(_))), "{refused:?}");
         }
-        let refused = db.create_scoped_hold("main", &on_customer()).await;
+        let refused = db.create_scoped_hold(MAIN, &on_customer()).await;
         assert!(refused.expect_err("it needs schema 2").to_string().contains("upgrade finish"));
 
         for (reason, released, left) in [("case A", "case A", "case B"), ("", "case B", "")] {
             assert_eq!(expire(&db).await, [1]);
-            let result = db.release_legal_hold("main", None, &change(reason)).await;
+            let result = db.release_legal_hold(MAIN, None, &change(reason)).await;
             let (recording, reason) = result.expect("it succeeds").expect("it exists");
             assert_eq!((&*reason, &*recording.legal_hold), (released, left));
         }
@@ -160,19 +160,19 @@ async fn scoped_holds_cover_past_and_future_calls_until_each_is_released() {
         create(&db, ScopedLegalHold { until_ms: START_MS, ..on_ben.clone() }).await;
         assert_eq!(create(&db, on_customer()).await, customer, "a repeated request adds no hold");
         create(&db, ScopedLegalHold { from_ms: until_ms, ..on_ben.clone() }).await;
-        assert!(db.create_scoped_hold("main", &hold_for("over the limit")).await.is_err());
-        assert_eq!(db.count_held_recordings("main", customer).await, Ok(3));
-        assert_eq!(db.release_scoped_hold("acme", customer).await, Ok(None));
-        let foreign = db.recording("acme", None, 1).await.expect("it succeeds");
+        assert!(db.create_scoped_hold(MAIN, &hold_for("over the limit")).await.is_err());
+        assert_eq!(db.count_held_recordings(MAIN, customer).await, Ok(3));
+        assert_eq!(db.release_scoped_hold(TenantName::new("acme"), customer).await, Ok(None));
+        let foreign = db.recording(TenantName::new("acme"), None, 1).await.expect("it succeeds");
         assert_eq!(foreign.expect("it exists").legal_hold, "");
 
         let refused = RecordingRecord { discard: true, ..with_ben(8) };
         store(&db, "", [next_day(with_ben(7)), refused]).await;
         let search = RecordingSearch { only_with_legal_hold: true, ..RecordingSearch::default() };
-        let page = db.search_recordings("main", None, &search).await.expect("it succeeds");
+        let page = db.search_recordings(MAIN, None, &search).await.expect("it succeeds");
         let held: Vec<_> = page.recordings.iter().map(|it| (it.id, it.legal_holds.len())).collect();
         assert_eq!(held, [(7, 2), (5, 1), (8, 1), (4, 1), (3, 1), (2, 1), (1, 1)]);
-        let kept = db.delete_recording("main", None, 4).await.expect("it succeeds");
+        let kept = db.delete_recording(MAIN, None, 4).await.expect("it succeeds");
         assert_eq!(kept.expect("it exists").legal_hold, "agent");
         assert_eq!(erase(&db).await.held_recordings, [1, 3]);
 
@@ -198,15 +198,15 @@ async fn holds_placed_during_a_round_of_retention_stop_its_next_batch() {
         store(&db, "", (1..=5).map(ended).chain([of_person(6, "support")])).await;
         let mut rules = RecordingExpiry { default_days: 1, ..RecordingExpiry::default() };
         let now_ms = START_MS + 9 * DAY_MS;
-        let first = db.expire_recordings("main", &rules, now_ms).await.expect("it succeeds");
+        let first = db.expire_recordings(MAIN, &rules, now_ms).await.expect("it succeeds");
         assert_eq!(stored_ids(&db).await, [4, 5, 6]);
 
         // The next batch has been authorized by now, with the same rules.
         rules.cursor = first.next_cursor;
         let hold = LegalHoldChange { id: 4, reason: "case A".into() };
-        db.set_legal_hold("main", None, &hold).await.expect("it succeeds");
+        db.set_legal_hold(MAIN, None, &hold).await.expect("it succeeds");
         create(&db, on_customer()).await;
-        db.expire_recordings("main", &rules, now_ms).await.expect("it succeeds");
+        db.expire_recordings(MAIN, &rules, now_ms).await.expect("it succeeds");
         assert_eq!(stored_ids(&db).await, [4, 6]);
     }
 }
@@ -225,7 +225,7 @@ async fn minimum_retention_defers_an_erasure_until_it_ends() {
         store(&db, "", [RecordingRecord { discard: true, ..of_person(6, "support") }]).await;
         assert_eq!(audited(&test, true), [5], "only a refusal within the minimum is audited");
 
-        let error = db.delete_recording("main", None, 1).await.expect_err("it is too early");
+        let error = db.delete_recording(MAIN, None, 1).await.expect_err("it is too early");
         assert!(
             error.to_string().contains("minimum retention period lasts until 2108-"),
             "{error}"
@@ -270,7 +270,7 @@ async fn holds_and_deferred_erasures_survive_a_rewind() {
         release(&db, released).await;
         for reason in ["case A", "case B"] {
             let change = LegalHoldChange { id: 2, reason: reason.into() };
-            db.set_legal_hold("main", None, &change).await.expect("it succeeds");
+            db.set_legal_hold(MAIN, None, &change).await.expect("it succeeds");
         }
         assert_eq!(erase(&db).await.held_recordings, [1, 3]);
         drop(db);
@@ -279,7 +279,7 @@ async fn holds_and_deferred_erasures_survive_a_rewind() {
         // The record that is exported again loses its caller ID to the erasure.
         let db = test.open();
         store(&db, "", [of_person(3, "support")]).await;
-        let holds = db.scoped_holds("main").await.expect("it succeeds");
+        let holds = db.scoped_holds(MAIN).await.expect("it succeeds");
         assert_eq!(holds.iter().map(|hold| hold.id).collect::<Vec<_>>(), [customer]);
         assert_eq!(get(&db, 2).await.expect("it is kept").legal_hold, "case A; case B");
         test.journal().state().journal.resume(None);
@@ -308,7 +308,7 @@ async fn shorter_policy_is_counted_without_the_held_recordings() {
             let (before, after) = (Some(policy(1_825, 30)), Some(after));
             let comparison =
                 RetentionComparison { before, after, effective_at_ms: START_MS + 200 * DAY_MS };
-            let impact = db.compare_retention("main", &comparison).await.expect("it succeeds");
+            let impact = db.compare_retention(MAIN, &comparison).await.expect("it succeeds");
             (impact.affected_recordings, impact.expiring_recordings)
         };
         assert_eq!(count(policy(90, 30)).await, (3, 2));

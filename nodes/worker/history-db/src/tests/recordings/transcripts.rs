@@ -31,11 +31,11 @@ fn segments(party: &str) -> Vec<TranscriptSegment> {
 }
 
 async fn claim_transcript(db: &Database, now_ms: u64) -> Option<TranscriptJob> {
-    db.claim_recording_transcript("main", now_ms).await.expect("the claim succeeds")
+    db.claim_recording_transcript(MAIN, now_ms).await.expect("the claim succeeds")
 }
 
 async fn claim_voicemail(db: &Database, id: u64) -> TranscriptJob {
-    let claimed = db.claim_voicemail_transcript("main", id, LATER_MS).await;
+    let claimed = db.claim_voicemail_transcript(MAIN, id, LATER_MS).await;
     claimed.expect("the claim succeeds").expect("the job is due")
 }
 
@@ -77,7 +77,10 @@ async fn a_job_survives_lost_workers_and_failures_and_is_published_once() {
             (due.due_tenants, due.backlog, due.backlog_since_ms),
             (names(&["main"]), 1, LATER_MS)
         );
-        assert_eq!(db.claim_recording_transcript("acme", LATER_MS).await, Ok(None));
+        assert_eq!(
+            db.claim_recording_transcript(TenantName::new("acme"), LATER_MS).await,
+            Ok(None)
+        );
 
         // The first worker saves a draft, renews its lease once and then stalls.
         let mut lost = claim_transcript(&db, LATER_MS).await.expect("the job is due");
@@ -151,7 +154,7 @@ async fn a_transcript_is_deleted_with_its_recording_unless_it_is_held() {
         assert_eq!(counts(&db).await, "6|5|5|5|1");
 
         for id in [1, 6] {
-            assert!(db.delete_recording("main", None, id).await.expect("it succeeds").is_some());
+            assert!(db.delete_recording(MAIN, None, id).await.expect("it succeeds").is_some());
         }
         assert_eq!(db.save_transcript_draft(&mut in_flight).await, Ok(false));
         assert!(!finish(&db, &in_flight, "anna").await);
@@ -166,7 +169,7 @@ async fn a_transcript_is_deleted_with_its_recording_unless_it_is_held() {
         assert_eq!(select(&db, parties).await, expected);
 
         let rules = RecordingExpiry { default_days: 1, ..RecordingExpiry::default() };
-        db.expire_recordings("main", &rules, LATER_MS + DAY_MS).await.expect("it succeeds");
+        db.expire_recordings(MAIN, &rules, LATER_MS + DAY_MS).await.expect("it succeeds");
         assert_eq!(select(&db, STATES).await, ["0000000000000004|-|ready"]);
         hold(&db, 4, "").await;
         assert_eq!(counts(&db).await, "0|0|0|0|0");
@@ -192,7 +195,7 @@ async fn change_feed_reports_the_categories_of_a_transcript_and_their_deletion()
         assert!(finish(&db, &job, "anna").await);
         assert_eq!(categories().await, [names(&["refunds"])]);
 
-        assert!(db.delete_recording("main", None, 1).await.expect("it succeeds").is_some());
+        assert!(db.delete_recording(MAIN, None, 1).await.expect("it succeeds").is_some());
         assert_eq!(categories().await, [names(&[])]);
     }
 }
@@ -234,7 +237,7 @@ async fn jobs_expire_fail_or_are_discarded() {
         append(&db, "c", left.collect()).await;
         store(&db, "", [ended(1)]).await;
         publish_all(&db).await;
-        let discarded = db.discard_pending_transcripts("main", TranscriptSource::Recording).await;
+        let discarded = db.discard_pending_transcripts(MAIN, TranscriptSource::Recording).await;
         assert_eq!(discarded, Ok(false));
         let refused = claim_voicemail(&db, 1).await;
         assert_eq!(db.retry_transcript_job(&refused, "refused", START_MS).await, Ok(()));

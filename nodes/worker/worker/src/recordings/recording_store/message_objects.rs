@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use futures::TryStreamExt as _;
 use history_db::conversations::{MessageObjects, StoreFuture};
 use object_store::{Error, ObjectStoreExt as _, PutMode, PutPayload, path::Path};
@@ -31,7 +32,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(50);
 pub(in crate::recordings) struct EncryptedMessageObjects {
     resources: Arc<Resources>,
     /// The journal keys by tenant. A key never changes, so only its master key needs rotation.
-    keys: Mutex<HashMap<String, ObjectKey>>,
+    keys: Mutex<HashMap<TenantName, ObjectKey>>,
 }
 
 impl EncryptedMessageObjects {
@@ -43,7 +44,7 @@ impl EncryptedMessageObjects {
         &self.resources.store
     }
 
-    fn keys(&self) -> MutexGuard<'_, HashMap<String, ObjectKey>> {
+    fn keys(&self) -> MutexGuard<'_, HashMap<TenantName, ObjectKey>> {
         self.keys.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -57,8 +58,8 @@ impl EncryptedMessageObjects {
         self.store().chunk_store.iter().chain([&self.store().main]).collect()
     }
 
-    async fn key(&self, tenant: &str) -> Result<ObjectKey, RecordingError> {
-        let cached = self.keys().get(tenant).cloned();
+    async fn key(&self, tenant: TenantName<&str>) -> Result<ObjectKey, RecordingError> {
+        let cached = self.keys().get(&tenant.into_owned()).cloned();
         match cached {
             Some(key) => Ok(key),
             None => Box::pin(self.load_key(tenant)).await,
@@ -66,7 +67,7 @@ impl EncryptedMessageObjects {
     }
 
     /// Reads or creates a tenant's key, and stores it under the current master key if it is not.
-    async fn load_key(&self, tenant: &str) -> Result<ObjectKey, RecordingError> {
+    async fn load_key(&self, tenant: TenantName<&str>) -> Result<ObjectKey, RecordingError> {
         let (name, main) = (object_name(tenant, "key"), &self.store().main);
         let master_keys = &self.resources.master_keys;
         let current = master_keys.current();
@@ -74,7 +75,7 @@ impl EncryptedMessageObjects {
         let mut stored = self.get(main, &name, TIMEOUT).await?;
         if stored.is_none() {
             // A store that has lost the key gets it back from a worker that still has it.
-            let cached = self.keys().get(tenant).cloned();
+            let cached = self.keys().get(&tenant.into_owned()).cloned();
             let key = cached.map_or_else(ObjectKey::generate, Ok)?;
             self.put_new(main, &name, current.encrypt_object(&name, &key.to_bytes())?).await?;
             stored = self.get(main, &name, TIMEOUT).await?;
@@ -89,12 +90,12 @@ impl EncryptedMessageObjects {
             main.delete_noncurrent_versions(&name).await?;
             let master_key = current.fingerprint();
             tracing::info!(
-                tenant,
+                tenant = tenant.display_name(),
                 master_key,
                 "encrypted the message journal's key with this master key"
             );
         }
-        let is_first_use = self.keys().insert(tenant.to_owned(), key.clone()).is_none();
+        let is_first_use = self.keys().insert(tenant.into_owned(), key.clone()).is_none();
         if is_first_use {
             self.check_conditional_writes(tenant).await?;
         }
@@ -102,7 +103,10 @@ impl EncryptedMessageObjects {
     }
 
     /// Some S3 servers ignore `If-None-Match`, which nothing else would reveal before a rewind.
-    async fn check_conditional_writes(&self, tenant: &str) -> Result<(), RecordingError> {
+    async fn check_conditional_writes(
+        &self,
+        tenant: TenantName<&str>,
+    ) -> Result<(), RecordingError> {
         let (name, location) = (object_name(tenant, "write-check"), self.journal_location());
         self.put_new(location, &name, vec![1]).await?;
         if self.put_new(location, &name, vec![2]).await? {
@@ -168,7 +172,7 @@ impl EncryptedMessageObjects {
     /// Lists a folder's subfolders or its objects, in all locations of the journal.
     async fn list(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         folder: &str,
         wants_folders: bool,
     ) -> Result<Vec<String>, RecordingError> {
@@ -191,7 +195,12 @@ impl EncryptedMessageObjects {
 }
 
 impl MessageObjects for EncryptedMessageObjects {
-    fn create<'a>(&'a self, tenant: &'a str, name: String, data: Vec<u8>) -> StoreFuture<'a, bool> {
+    fn create<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+        data: Vec<u8>,
+    ) -> StoreFuture<'a, bool> {
         request(async move {
             let name = object_name(tenant, &name);
             let object = self.key(tenant).await?.encrypt(&name, &data)?;
@@ -199,7 +208,12 @@ impl MessageObjects for EncryptedMessageObjects {
         })
     }
 
-    fn write<'a>(&'a self, tenant: &'a str, name: String, data: Vec<u8>) -> StoreFuture<'a, ()> {
+    fn write<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+        data: Vec<u8>,
+    ) -> StoreFuture<'a, ()> {
         request(async move {
             let (name, store) = (object_name(tenant, &name), self.store());
             let object = self.key(tenant).await?.encrypt(&name, &data)?;
@@ -209,7 +223,11 @@ impl MessageObjects for EncryptedMessageObjects {
         })
     }
 
-    fn read<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, Option<Vec<u8>>> {
+    fn read<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+    ) -> StoreFuture<'a, Option<Vec<u8>>> {
         request(async move {
             let name = object_name(tenant, &name);
             for location in self.journal_locations() {
@@ -221,7 +239,7 @@ impl MessageObjects for EncryptedMessageObjects {
         })
     }
 
-    fn delete<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, bool> {
+    fn delete<'a>(&'a self, tenant: TenantName<&'a str>, name: String) -> StoreFuture<'a, bool> {
         request(async move {
             let (name, mut is_deleted) = (object_name(tenant, &name), true);
             for location in self.journal_locations() {
@@ -231,7 +249,11 @@ impl MessageObjects for EncryptedMessageObjects {
         })
     }
 
-    fn delete_old_versions<'a>(&'a self, tenant: &'a str, name: String) -> StoreFuture<'a, bool> {
+    fn delete_old_versions<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        name: String,
+    ) -> StoreFuture<'a, bool> {
         request(async move {
             let (name, mut is_deleted) = (object_name(tenant, &name), true);
             for location in self.journal_locations() {
@@ -242,17 +264,25 @@ impl MessageObjects for EncryptedMessageObjects {
         })
     }
 
-    fn list_folders<'a>(&'a self, tenant: &'a str, folder: String) -> StoreFuture<'a, Vec<String>> {
+    fn list_folders<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, Vec<String>> {
         request(async move { self.list(tenant, &folder, true).await })
     }
 
-    fn list_objects<'a>(&'a self, tenant: &'a str, folder: String) -> StoreFuture<'a, Vec<String>> {
+    fn list_objects<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, Vec<String>> {
         request(async move { self.list(tenant, &folder, false).await })
     }
 
     fn write_attachment<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         id: u64,
         data: Vec<u8>,
     ) -> StoreFuture<'a, AttachmentObject> {
@@ -268,7 +298,7 @@ impl MessageObjects for EncryptedMessageObjects {
 
     fn read_attachment<'a>(
         &'a self,
-        tenant: &'a str,
+        tenant: TenantName<&'a str>,
         object: &'a AttachmentObject,
     ) -> StoreFuture<'a, Option<Vec<u8>>> {
         request(async move {
@@ -286,13 +316,17 @@ impl MessageObjects for EncryptedMessageObjects {
         })
     }
 
-    fn delete_attachment<'a>(&'a self, tenant: &'a str, id: u64) -> StoreFuture<'a, bool> {
+    fn delete_attachment<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        id: u64,
+    ) -> StoreFuture<'a, bool> {
         request(async move {
             Ok(self.store().delete_object(&attachment_name(tenant, id)).await?.is_none())
         })
     }
 
-    fn refresh_key<'a>(&'a self, tenant: &'a str) -> StoreFuture<'a, ()> {
+    fn refresh_key<'a>(&'a self, tenant: TenantName<&'a str>) -> StoreFuture<'a, ()> {
         request(async move { self.load_key(tenant).await.map(drop) })
     }
 }
@@ -307,11 +341,11 @@ fn request<'a, T: Send + 'a>(
     })
 }
 
-fn object_name(tenant: &str, name: &str) -> String {
-    format!("messages/{tenant}/{name}")
+fn object_name(tenant: TenantName<&str>, name: &str) -> String {
+    format!("messages/{}/{name}", tenant.display_name())
 }
 
-fn attachment_name(tenant: &str, id: u64) -> String {
+fn attachment_name(tenant: TenantName<&str>, id: u64) -> String {
     object_name(tenant, &format!("attachments/{id:016x}"))
 }
 

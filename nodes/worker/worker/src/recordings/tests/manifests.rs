@@ -138,7 +138,11 @@ async fn rebuilt_cluster_gives_recordings_only_to_the_tenant_with_their_name() {
     assert_eq!(tenant.play(&worker, 1).await, [true; CHUNKS]);
     tenant.rotate_key(&worker).await;
     tenant.refresh(&worker).await;
-    let file = tenant.db.recording_file("tenant1", None, 1).await.expect("the query succeeds");
+    let file = tenant
+        .db
+        .recording_file(TenantName::new("tenant1"), None, 1)
+        .await
+        .expect("the query succeeds");
     let keys = recording::TenantKeys::new(&master_keys(&[&tenant.master_key]), 2, &tenant.keys);
     assert_eq!(keys.check_data_key(1, &file.expect("it is ready").object.key), Ok(()));
     tenant.run(&worker, Operation::Delete(1)).await;
@@ -261,7 +265,10 @@ async fn store_outage_fails_a_deletion_and_an_erasure_but_not_a_hold() {
     faults.refuse(None);
     let progress = tenant.run(&worker, Operation::SyncErasures(true)).await.progress;
     assert_eq!(progress, Some(RecordingProgress { done: 2, ..RecordingProgress::default() }));
-    assert_eq!(tenant.db.pending_recording_erasures(&tenant.name).await, Ok(Vec::new()));
+    assert_eq!(
+        tenant.db.pending_recording_erasures(TenantName::new(&tenant.name)).await,
+        Ok(Vec::new())
+    );
     assert_eq!(tenant.stored("/deleted").len(), 1);
     tenant.wait(&worker, HOUR_MS).await;
 

@@ -36,7 +36,8 @@ async fn send(store: &MessageStore, address: &str) -> u64 {
         message: Some(message),
         ..NewMessage::default()
     };
-    store.append("", &[], vec![new]).await.expect("the message is stored")[0].conversation
+    let stored = store.append(TenantName::DEFAULT, &[], vec![new]).await;
+    stored.expect("the message is stored")[0].conversation
 }
 
 async fn download(store: &MessageStore, conversation: u64) -> Result<Vec<u8>, history_db::Error> {
@@ -56,8 +57,9 @@ async fn encrypted_journal_fills_an_empty_database_after_a_change_of_the_master_
     let mut tenant = Tenant::new(&first.open(), 1);
     let store = tenant.worker().message_store();
     let conversation = send(&store, "ada").await;
-    store.put_fragment("", "ab/01", SECRET.as_bytes()).await.expect("the fragment is stored");
-    assert_eq!(store.fragments("main", "ab").await, Ok(vec![("ab/01".into(), SECRET.into())]));
+    let main = TenantName::DEFAULT;
+    store.put_fragment(main, "ab/01", SECRET.as_bytes()).await.expect("the fragment is stored");
+    assert_eq!(store.fragments(main, "ab").await, Ok(vec![("ab/01".into(), SECRET.into())]));
 
     // These are the key, the check, the entry, the attachment and the fragment.
     let files = files_below(tenant.folder.path());

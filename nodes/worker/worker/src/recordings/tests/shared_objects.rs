@@ -159,8 +159,9 @@ async fn call_that_ends_while_objects_are_being_deleted_leaves_none() {
 
     // This run finds that the second call needs both objects, and ends after that call.
     let (db, name, now_ms) = (tenant.db.clone(), tenant.name(), tenant.now_ms);
-    assert_eq!(db.queue_shared_object_deletion(&name, now_ms).await, Ok(()));
-    let claimed = db.claim_recording_jobs(&name, &[JobKind::DeleteSharedObjects], 1, now_ms).await;
+    let name = TenantName::new(&name);
+    assert_eq!(db.queue_shared_object_deletion(name, now_ms).await, Ok(()));
+    let claimed = db.claim_recording_jobs(name, &[JobKind::DeleteSharedObjects], 1, now_ms).await;
     let running = claimed.expect("the claim succeeds").remove(0);
     tenant.hang_up(&group.calls[1]).await;
     tenant.wait(&worker, 5 * SECOND_MS).await;

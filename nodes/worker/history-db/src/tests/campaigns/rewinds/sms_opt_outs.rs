@@ -13,14 +13,24 @@ impl Fixture<'_> {
             added_at_ms: self.task.now_ms,
             ..DoNotCallEntry::default()
         };
-        let mut tx = self.db.begin_for(TENANT).await.expect("a transaction starts");
-        do_not_call::add(&mut tx, TENANT, &[entry]).await.expect("the entry is added");
+        let mut tx =
+            self.db.begin_for(TenantName::new(TENANT)).await.expect("a transaction starts");
+        do_not_call::add(&mut tx, TenantName::new(TENANT), &[entry])
+            .await
+            .expect("the entry is added");
         tx.commit().await.expect("the transaction commits");
     }
 
     async fn text_start(&self, contact: u64, at_ms: u64) -> LiftOutcome {
-        let mut tx = self.db.begin_for(TENANT).await.expect("a transaction starts");
-        let outcome = do_not_call::lift_sms_opt_out(&mut tx, TENANT, &number(contact), at_ms).await;
+        let mut tx =
+            self.db.begin_for(TenantName::new(TENANT)).await.expect("a transaction starts");
+        let outcome = do_not_call::lift_sms_opt_out(
+            &mut tx,
+            TenantName::new(TENANT),
+            &number(contact),
+            at_ms,
+        )
+        .await;
         tx.commit().await.expect("the transaction commits");
         outcome.expect("the statements run")
     }

@@ -12,7 +12,7 @@ use crate::{
 };
 
 fn scope() -> SmsScope {
-    SmsScope { tenant: TENANT.into(), webhooks: Vec::new() }
+    SmsScope { tenant: TenantName::new(TENANT).into_owned(), webhooks: Vec::new() }
 }
 
 fn provider() -> SmsProvider {
