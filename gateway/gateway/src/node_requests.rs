@@ -10,7 +10,7 @@ use std::{
     iter::successors,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -27,8 +27,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 #[derive(Clone, Default)]
 pub(crate) struct NodeRotation {
     preferred: Arc<AtomicUsize>,
-    /// True if the latest request was answered. A missing worker has then only just gone.
-    was_answered: Arc<AtomicBool>,
 }
 
 impl NodeRotation {
@@ -51,7 +49,6 @@ impl NodeRotation {
                 let status = match send(&endpoints[slot]).await {
                     Ok(response) => {
                         self.preferred.store(slot, Ordering::Relaxed);
-                        self.was_answered.store(true, Ordering::Relaxed);
                         return Ok(response);
                     }
                     Err(status) => status,
@@ -61,9 +58,7 @@ impl NodeRotation {
                 if status.code() == Code::InvalidArgument {
                     return Err(errors.join("; "));
                 }
-                let has_lost_worker = status.code() == Code::FailedPrecondition
-                    && self.was_answered.load(Ordering::Relaxed);
-                was_interrupted |= has_lost_worker || is_interruption(&status);
+                was_interrupted |= is_interruption(&status);
             }
 
             // After an interruption every error is retried, because a node may still lack its workers.
@@ -71,7 +66,6 @@ impl NodeRotation {
                 retry_until.get_or_insert_with(|| Instant::now() + RETRY_PERIOD);
             }
             if retry_until.is_none_or(|end| Instant::now() >= end) {
-                self.was_answered.store(false, Ordering::Relaxed);
                 return Err(errors.join("; "));
             }
             sleep(RETRY_DELAY).await;
@@ -79,15 +73,15 @@ impl NodeRotation {
     }
 }
 
-/// Returns whether the connection to a node broke, or the node's connection to its worker. A node that
-/// refuses connections is down, and is not worth a caller's wait.
+/// Returns whether the connection to a node broke. A node that refuses connections is down, and is not
+/// worth a caller's wait.
 fn is_interruption(status: &Status) -> bool {
     let is_refused = successors(status.source(), |cause| (*cause).source())
         .filter_map(|cause| cause.downcast_ref::<io::Error>())
         .any(|error| error.kind() == io::ErrorKind::ConnectionRefused);
 
     // Only an error of the transport has a source.
-    status.code() == Code::Aborted || (status.source().is_some() && !is_refused)
+    status.source().is_some() && !is_refused
 }
 
 #[cfg(test)]
@@ -109,32 +103,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn interrupted_request_is_sent_again_until_the_workers_are_back() {
-        for interruption in [transport_error(io::ErrorKind::BrokenPipe), Status::aborted("lost")] {
-            let no_engine = repeat_with(|| Status::failed_precondition("no engine")).take(4);
-            assert_eq!(ask([interruption].into_iter().chain(no_engine)).await.as_deref(), Ok("n2"));
-        }
+        let interruption = transport_error(io::ErrorKind::BrokenPipe);
+        let no_engine = repeat_with(|| Status::failed_precondition("no engine")).take(4);
+        assert_eq!(ask([interruption].into_iter().chain(no_engine)).await.as_deref(), Ok("n2"));
     }
 
     #[tokio::test(start_paused = true)]
     async fn retries_end_after_their_period() {
         let started = Instant::now();
-        let result = ask(repeat_with(|| Status::aborted("lost")).take(1_000)).await;
-        assert_eq!(result, Err("n1: lost; n2: lost".to_owned()));
+        let result =
+            ask(repeat_with(|| transport_error(io::ErrorKind::BrokenPipe)).take(1_000)).await;
+        assert_eq!(result, Err("n1: broken pipe; n2: broken pipe".to_owned()));
         assert_eq!(started.elapsed(), RETRY_PERIOD);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn only_a_worker_that_has_just_gone_is_waited_for() {
-        let rotation = NodeRotation::default();
-        let nodes = ["n1".to_owned()];
-        assert_eq!(rotation.ask(&nodes, |_| ready(Ok(()))).await, Ok(()));
-
-        for wait in [RETRY_PERIOD, Duration::ZERO] {
-            let started = Instant::now();
-            let no_worker = |_| ready(Err::<(), _>(Status::failed_precondition("no worker")));
-            assert!(rotation.ask(&nodes, no_worker).await.is_err());
-            assert_eq!(started.elapsed(), wait);
-        }
     }
 
     #[tokio::test(start_paused = true)]

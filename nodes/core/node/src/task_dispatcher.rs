@@ -8,6 +8,7 @@
 //!   used only if no separate worker is capable. For text-to-speech, a worker with a configured engine
 //!   comes before all workers that fall back to espeak-ng, so that prompts keep one voice.
 //! - A task fails at once if no capable worker is attached, so that the caller takes its fallback.
+//!   Only speech recognition waits for a worker that has just gone. See `stt_workers`.
 //! - If a worker's stream ends, its repeatable tasks go to another separate worker until their
 //!   deadline.
 //! - Database tasks go only to workers that have the cluster's history database. See
@@ -20,6 +21,7 @@ mod database_workers;
 mod doctor_tasks;
 mod errors;
 mod recording_workers;
+mod stt_workers;
 mod transcription_workers;
 mod tts_workers;
 mod worker_requests;
@@ -86,6 +88,8 @@ struct TaskDispatcherState {
     /// The cluster version, or 0 until this node has caught up with the directory.
     cluster_version: u32,
     requests: RequestQueues,
+    /// When a worker with a speech-to-text engine last lost its connection.
+    stt_worker_lost_at: Option<Instant>,
 }
 
 impl TaskDispatcher {
@@ -210,9 +214,12 @@ impl TaskDispatcher {
         task: &Task,
         properties: TaskProperties,
     ) -> Result<TaskResult, WorkerTaskError> {
+        let deadline = Instant::now() + properties.timeout;
+        if properties.budget == Budget::Recognition {
+            let _ = timeout_at(deadline, self.wait_for_stt_worker(true)).await;
+        }
         self.check(properties.capability, properties.budget.priority())?;
 
-        let deadline = Instant::now() + properties.timeout;
         let attempts = timeout_at(deadline, self.run_until(tenant, task, properties, deadline));
         let result = attempts.await.map_err(|_| WorkerTaskError::TimedOut)??;
 
@@ -240,6 +247,10 @@ impl TaskDispatcher {
             // crashed the previous worker, for example with a malformed audio file, and could crash
             // the node too.
             let may_embed = attempt == 0;
+            if properties.budget == Budget::Recognition {
+                self.wait_for_stt_worker(may_embed).await;
+            }
+
             let Some(mut assigned) = self.assign(task.clone(), properties, deadline, may_embed)
             else {
                 return Err(if attempt == 0 {

@@ -41,14 +41,12 @@ impl SpeechRecognition for SpeechRecognitionService {
             Err(error @ (WorkerTaskError::NoWorker | WorkerTaskError::NotConfigured(_))) => {
                 Err(Status::failed_precondition(error.to_string()))
             }
-            // The gateway asks again, because a worker that was only busy reconnects.
-            Err(error @ WorkerTaskError::WorkerLost) => Err(Status::aborted(error.to_string())),
             // The gateway tries another node, where the tenant may have some of its share left.
             Err(WorkerTaskError::OverShare(refusal)) => {
                 Err(Status::resource_exhausted(refusal.to_string()))
             }
-            // This is a result and not an error, because another node would use the same engines.
-            // The worker has logged the cause.
+            // This is a result and not an error, because another node would use the same engines,
+            // and the utterance may be what stopped the worker. The worker has logged the cause.
             Err(error) => {
                 tracing::debug!(?error, "speech recognition failed");
                 let outcome = RecognitionOutcome::EngineFailed.into();

@@ -1,6 +1,7 @@
 //! Tests the task dispatcher with mock workers and a paused clock.
 
 mod fair_shares;
+mod reconnecting_workers;
 
 use std::time::Duration;
 

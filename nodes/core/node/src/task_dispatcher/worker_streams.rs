@@ -27,7 +27,7 @@ pub type EmbeddedWorkerStream =
 pub(super) struct WorkerStream {
     /// The worker's ID.
     pub(super) name: String,
-    priority: TaskPriority,
+    pub(super) priority: TaskPriority,
     pub(super) capabilities: Vec<WorkerCapability>,
     pub(super) uses_default_tts: bool,
     /// The languages of the worker's text-to-speech voices. It is empty if they are unknown.
@@ -37,7 +37,7 @@ pub(super) struct WorkerStream {
     /// What the worker has last reported about its dependencies, with the times of this node's clock.
     dependencies: Arc<DependencyReport>,
     pub(super) is_embedded: bool,
-    is_draining: bool,
+    pub(super) is_draining: bool,
     pub(super) sender: mpsc::Sender<NodeMessage>,
     pub(super) unfinished: BTreeMap<u64, oneshot::Sender<TaskResult>>,
     /// The ID of the last task that was sent to this worker. It breaks ties between equally loaded
@@ -159,7 +159,9 @@ impl TaskDispatcher {
 
 impl TaskDispatcherState {
     fn remove_stream(&mut self, id: u64) {
-        self.streams.remove(&id);
+        if let Some(stream) = self.streams.remove(&id) {
+            self.note_lost_stream(&stream);
+        }
         self.update_metric();
     }
 
