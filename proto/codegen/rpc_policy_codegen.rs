@@ -72,15 +72,23 @@ fn method_entry(
     };
     let role = |name: &String| format!("Role::{}", camel_case(&name.to_lowercase()));
     let roles: Vec<String> = enum_option(policy, "roles").iter().map(role).collect();
+    let scopes: Vec<String> =
+        list(policy, "scopes").iter().filter_map(Value::as_str).map(scope_variant).collect();
     let flag = |name| option_value(policy, name).as_bool() == Some(true);
     Ok(format!(
-        "Method {{ name: \"{service}/{name}\", roles: &[{}], cluster_wide: {}, certificate_only: {}, wallboard: {}, returns_credentials: {}, audit: {audit} }}",
+        "Method {{ name: \"{service}/{name}\", roles: &[{}], scopes: &[{}], cluster_wide: {}, certificate_only: {}, wallboard: {}, returns_credentials: {}, audit: {audit} }}",
         roles.join(", "),
+        scopes.join(", "),
         flag("cluster_wide"),
         flag("certificate_only"),
         flag("wallboard"),
         flag("returns_credentials"),
     ))
+}
+
+/// Converts `calls:read` to `Scope::CallsRead`, so that an unknown scope is a compile error.
+fn scope_variant(name: &str) -> String {
+    format!("Scope::{}", camel_case(&name.replace(':', "_")))
 }
 
 /// Generates the Rust source of a closure that decodes an RPC's request for the audit log. `result`
@@ -128,6 +136,6 @@ fn summary_code(method: &MethodDescriptor, summaries: &[Value]) -> GeneratedCode
     ))
 }
 
-fn list(option: &DynamicMessage, name: &str) -> Vec<Value> {
+pub(crate) fn list(option: &DynamicMessage, name: &str) -> Vec<Value> {
     option_value(option, name).as_list().unwrap_or_default().to_vec()
 }

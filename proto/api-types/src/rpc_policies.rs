@@ -3,6 +3,7 @@
 
 pub use generated_rpc_policies::{AuditedRequest, METHODS};
 
+use crate::token_scopes::Scope;
 pub use crate::v1::method_policy::Role;
 
 /// The policy of one RPC.
@@ -12,6 +13,8 @@ pub struct Method {
     pub name: &'static str,
     /// The roles that may call the RPC.
     pub roles: &'static [Role],
+    /// The scopes of API tokens that open the RPC.
+    pub scopes: &'static [Scope],
     /// Whether the RPC applies to the whole cluster. Logged-in users may then call it only if they
     /// belong to the default tenant, `main`.
     pub cluster_wide: bool,
@@ -50,7 +53,7 @@ pub fn find(path: &str) -> Option<&'static Method> {
 mod generated_rpc_policies {
     use prost::Message as _;
 
-    use super::{Audit, Method, Role};
+    use super::{Audit, Method, Role, Scope};
     use crate::v1;
 
     fn is_set<T: Default + PartialEq>(value: &T) -> bool {

@@ -1,11 +1,11 @@
-//! The scopes of API tokens, and the RPCs that each one opens (ADR 0131).
+//! The scopes of API tokens (ADR 0131).
 //!
-//! A scope narrows a role: a token with scopes may call an RPC only if its role may, and if one of
-//! its scopes lists the RPC. A token without scopes has its whole role.
+//! A scope narrows a role: a token with scopes may call an RPC only if its role may, and if the
+//! RPC's `policy` option lists one of its scopes. A token without scopes has its whole role.
 
 use std::fmt;
 
-use crate::WebhookEventType;
+use crate::{WebhookEventType, rpc_policies::METHODS};
 
 /// The start of a recording link's credential. It begins like an API token, so that desks limit
 /// wrong guesses and secret scanners find it.
@@ -18,7 +18,7 @@ const READ_SUFFIX: &str = ":read";
 const OPEN_METHODS: [&str; 1] = ["Desk/GetSession"];
 
 macro_rules! scopes {
-    ($($(#[$doc:meta])* $scope:ident = $name:literal [$($method:literal,)+])+) => {
+    ($($(#[$doc:meta])* $scope:ident = $name:literal,)+) => {
         /// A part of a role to which an API token can be limited.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Scope {
@@ -36,13 +36,6 @@ macro_rules! scopes {
                     $(Self::$scope => $name,)+
                 }
             }
-
-            /// Returns the RPCs that the scope opens, without those of its read-only form.
-            const fn methods(self) -> &'static [&'static str] {
-                match self {
-                    $(Self::$scope => &[$($method),+],)+
-                }
-            }
         }
     };
 }
@@ -50,183 +43,69 @@ macro_rules! scopes {
 // Several scopes open the RPCs that read and change documents. The node then checks each document.
 scopes! {
     /// Places and controls calls, and changes the states of agents.
-    Calls = "calls" [
-        "Admin/ActOnCall", "Admin/ChangeAgent", "Admin/HangUpCall", "Admin/SwitchQueue",
-        "Admin/SwitchSchedule", "Agents/SetMobileForwarding", "Agents/UpdateDisposition",
-        "Calls/PlaceCall", "Campaigns/DecideCampaignPreview", "Desk/SetNotice",
-    ]
+    Calls = "calls",
     /// Reads the live state of calls, agents and queues.
-    CallsRead = "calls:read" [
-        "Admin/ExplainCall", "Admin/GetAgent", "Admin/GetCall", "Admin/GetQueue",
-        "Admin/ListAgents", "Admin/ListCalls", "Admin/ListQueues", "Admin/ListRejectedCalls",
-        "Admin/ListSchedules", "Admin/TraceCall", "Agents/GetMobileForwarding",
-        "Alerts/GetAlertSettings", "Alerts/ListAlerts", "Desk/GetCallCard", "Desk/GetDisplayNames",
-        "Desk/GetDisposition", "Desk/ListRecentCalls", "Desk/WatchDesk",
-    ]
+    CallsRead = "calls:read",
     /// Starts and stops the monitoring of calls.
-    Monitoring = "monitoring" [
-        "Admin/FollowAgent", "Admin/MonitorCall", "Admin/StopMonitoring",
-    ]
+    Monitoring = "monitoring",
     /// Saves reports, and resends scheduled ones.
-    History = "history" [
-        "Admin/ResendReport", "Preferences/DeleteSavedReport", "Preferences/SaveReport",
-        "Preferences/SetWallboardSettings",
-    ]
+    History = "history",
     /// Reads past contacts, statistics and reports.
-    HistoryRead = "history:read" [
-        "Admin/GetStats", "Admin/GetTallies", "Admin/ListReports", "History/GetAgentReport",
-        "History/GetContact", "History/GetContactReport", "History/GetPerformanceReport",
-        "History/ListAgentActivity", "History/ListContactChanges",
-        "History/SearchContacts", "Preferences/GetWallboardSettings",
-        "Preferences/ListSavedReports", "Transcripts/GetCategoryReport",
-    ]
+    HistoryRead = "history:read",
     /// Deletes recordings, and manages legal holds and keys.
-    Recordings = "recordings" [
-        "Recordings/DeleteRecording", "Recordings/ReencryptRecordingKeys",
-        "Recordings/ReindexRecordings", "Recordings/ReleaseLegalHold",
-        "Recordings/RotateRecordingKey", "Recordings/SetLegalHold", "Retention/CreateLegalHold",
-        "Retention/DeleteLegalHold",
-    ]
+    Recordings = "recordings",
     /// Finds and plays recordings, and creates links to them.
-    RecordingsRead = "recordings:read" [
-        "History/ListMissedRecordings", "Recordings/CreateRecordingLink", "Recordings/GetRecording",
-        "Recordings/GetRecordingAudio", "Recordings/GetRecordingStatus",
-        "Recordings/ListRecordingKeys", "Recordings/ListRecordings",
-        "Retention/GetRecordingRetention", "Retention/ListLegalHolds",
-    ]
+    RecordingsRead = "recordings:read",
     /// Searches and reads transcripts.
-    Transcripts = "transcripts" [
-        "Transcripts/GetRecordingTranscript", "Transcripts/GetUnmatchedSpeechReport",
-        "Transcripts/GetVoicemailTranscript", "Transcripts/SearchTranscripts",
-    ]
+    Transcripts = "transcripts",
     /// Claims, completes and deletes voicemails.
-    Voicemail = "voicemail" [
-        "Messages/Change", "Messages/ResendEmail",
-    ]
+    Voicemail = "voicemail",
     /// Lists, plays and reads voicemails.
-    VoicemailRead = "voicemail:read" [
-        "Messages/ListMessages", "Messages/ListenTo", "Transcripts/GetVoicemailTranscript",
-    ]
+    VoicemailRead = "voicemail:read",
     /// Runs campaigns, and changes their contacts and the do-not-call list.
-    Campaigns = "campaigns" [
-        "Campaigns/AddDoNotCall", "Campaigns/ImportCampaignContacts", "Campaigns/PauseCampaign",
-        "Campaigns/RemoveCampaignContact", "Campaigns/RemoveDoNotCall",
-        "Campaigns/RemoveRegistryNumbers", "Campaigns/ScheduleCampaignCallback",
-        "Campaigns/StartCampaign", "Campaigns/StopCampaign", "Campaigns/UpdateCampaignContact",
-    ]
+    Campaigns = "campaigns",
     /// Reads campaigns, their contacts and the do-not-call list.
-    CampaignsRead = "campaigns:read" [
-        "Campaigns/GetCampaign", "Campaigns/GetCampaignComplianceReport",
-        "Campaigns/GetCampaignReport", "Campaigns/GetNumberRecord",
-        "Campaigns/ListCampaignAttempts", "Campaigns/ListCampaignContacts",
-        "Campaigns/ListCampaigns", "Campaigns/ListDoNotCall",
-    ]
+    CampaignsRead = "campaigns:read",
     /// Sends and reviews text messages.
-    Sms = "sms" [
-        "Sms/ReviewSms", "Sms/SendSms",
-    ]
+    Sms = "sms",
     /// Reads text messages.
-    SmsRead = "sms:read" [
-        "Sms/GetSms", "Sms/ListSms", "Sms/ListSmsProviders", "Sms/ListSmsTemplates",
-    ]
+    SmsRead = "sms:read",
     /// Posts customers' messages to API inboxes, and reads nothing.
-    Inboxes = "inboxes" [
-        "Conversations/PostInboxMessage",
-    ]
+    Inboxes = "inboxes",
     /// Replies to conversations, controls their routing, and posts to API inboxes.
-    Conversations = "conversations" [
-        "Conversations/ActOnConversation", "Conversations/PostInboxMessage",
-        "Conversations/SendConversationMessage", "Conversations/SetTyping",
-    ]
+    Conversations = "conversations",
     /// Reads conversations with their messages, notes and attachments.
-    ConversationsRead = "conversations:read" [
-        "Conversations/GetConversation", "Conversations/GetConversationAttachment",
-        "Conversations/ListCustomerContacts", "Conversations/ListOpenConversations",
-        "Conversations/ListSavedReplies", "Conversations/SearchConversations",
-        "Conversations/WaitForMessages",
-    ]
+    ConversationsRead = "conversations:read",
     /// Evaluates calls.
-    Quality = "quality" [
-        "Quality/AddEvaluationNote", "Quality/AnswerEvaluation", "Quality/DeleteEvaluation",
-        "Quality/DeleteEvaluationNote", "Quality/ReassignEvaluation", "Quality/ReopenEvaluation",
-        "Quality/StartEvaluation", "Quality/SubmitEvaluation",
-    ]
+    Quality = "quality",
     /// Reads evaluations.
-    QualityRead = "quality:read" [
-        "Quality/GetEvaluation", "Quality/GetEvaluationReport", "Quality/ListEvaluationForms",
-        "Quality/ListEvaluations",
-    ]
+    QualityRead = "quality:read",
     /// Imports shifts and history, and overrides forecasts.
-    Planning = "planning" [
-        "Forecasts/DeleteForecastHistory", "Forecasts/ImportForecastHistory",
-        "Forecasts/SetForecastOverride", "Shifts/DeleteShifts", "Shifts/ImportShifts",
-    ]
+    Planning = "planning",
     /// Reads forecasts, shifts, adherence, agents' states and the performance report.
-    PlanningRead = "planning:read" [
-        "Forecasts/GetForecast", "Forecasts/ListForecastOverrides", "Forecasts/ListForecasts",
-        "Forecasts/SimulateStaffing", "History/GetPerformanceReport", "Shifts/GetAdherenceReport",
-        "Shifts/ListAdherenceDeviations", "Shifts/ListAgentStates", "Shifts/ListShifts",
-    ]
+    PlanningRead = "planning:read",
     /// Changes the configuration, except users and webhooks.
-    Config = "config" [
-        "Admin/Apply", "Admin/Delete", "DocumentChanges/ChangeDocument",
-        "Admin/RestoreVersion", "Alerts/SetAlertSettings",
-        "FlowDrafts/DiscardFlowDraft", "FlowDrafts/PublishFlowDraft", "FlowDrafts/SaveFlowDraft",
-        "Flows/MatchSentences", "Flows/PreviewSpeech", "Flows/TestFlow",
-        "Secrets/Remove", "Secrets/Set", "Sounds/Keep",
-    ]
+    Config = "config",
     /// Reads the whole configuration and its history.
-    ConfigRead = "config:read" [
-        "Admin/GetDocuments", "Admin/GetVersionChanges", "Admin/ListVersions",
-        "FlowDrafts/GetFlowDraft", "FlowDrafts/ListFlowDrafts", "Secrets/List", "Sounds/Fetch",
-        "Sounds/ListPrompts",
-    ]
+    ConfigRead = "config:read",
     /// Changes users and teams, and revokes sessions and API tokens.
-    Users = "users" [
-        "Admin/Apply", "Admin/Delete", "DocumentChanges/ChangeDocument",
-        "Desk/EndSession", "Desk/ResetSso",
-        "Staffing/ChangeAssignments", "Staffing/EndTemporaryAssignments", "Tokens/RevokeToken",
-        "Users/DeactivateUser", "Users/InviteUser", "Users/ReactivateUser",
-    ]
+    Users = "users",
     /// Reads users, teams and the list of API tokens.
-    UsersRead = "users:read" [
-        "Admin/GetDocuments", "Desk/GetPasswordStatus", "Staffing/GetStaffingOptions",
-        "Staffing/ListAssignments", "Tokens/ListTokens",
-    ]
+    UsersRead = "users:read",
     /// Sets up, tests and replays webhooks.
-    Webhooks = "webhooks" [
-        "Admin/Apply", "Admin/Delete", "DocumentChanges/ChangeDocument",
-        "Webhooks/DeleteWebhookAuthorization",
-        "Webhooks/EnableWebhook", "Webhooks/ReplayWebhook", "Webhooks/SetWebhookAuthorization",
-        "Webhooks/SetWebhookSigningKey", "Webhooks/TestWebhook",
-    ]
+    Webhooks = "webhooks",
     /// Reads webhooks and their delivery logs.
-    WebhooksRead = "webhooks:read" [
-        "Admin/GetDocuments", "Webhooks/ListWebhookDeliveries", "Webhooks/ListWebhooks",
-    ]
+    WebhooksRead = "webhooks:read",
     /// Provisions users and teams through SCIM.
-    Scim = "scim" [
-        "Scim/ReadScim", "Scim/WriteScim",
-    ]
+    Scim = "scim",
     /// Reads the audit log.
-    Audit = "audit" [
-        "AuditLog/ListAuditEntries", "AuditTrail/List",
-    ]
+    Audit = "audit",
     /// Erases a person's data.
-    Erasure = "erasure" [
-        "Erasure/Forget",
-    ]
+    Erasure = "erasure",
     /// Manages the cluster and its history database.
-    Cluster = "cluster" [
-        "Admin/DrainGateway", "Cluster/AddShards", "Cluster/ChangeNode", "Cluster/DetachDatabase",
-        "Cluster/MoveLead", "Cluster/MoveTenant", "Cluster/RaiseRules", "Cluster/RecoverTenant",
-        "Doctor/RunChecks", "HistoryDatabase/Resume", "HistoryDatabase/StartCopy",
-    ]
+    Cluster = "cluster",
     /// Reads the status of the cluster.
-    ClusterRead = "cluster:read" [
-        "Admin/GetStatus", "Admin/ListGateways", "Admin/ListNodes", "Admin/ListShards",
-        "Cluster/GetCluster", "HistoryDatabase/GetContents", "HistoryDatabase/GetCopy",
-    ]
+    ClusterRead = "cluster:read",
 }
 
 /// Which API tokens may call an RPC that their role allows.
@@ -236,7 +115,7 @@ pub enum ScopeAccess {
     AnyOf(Vec<Scope>),
     /// All tokens.
     AnyToken,
-    /// Only tokens without scopes. This applies to every RPC that no scope lists.
+    /// Only tokens without scopes. This applies to every RPC that lists no scope.
     UnscopedOnly,
 }
 
@@ -246,9 +125,10 @@ pub fn access_of(method: &str) -> ScopeAccess {
     if OPEN_METHODS.contains(&method) {
         return ScopeAccess::AnyToken;
     }
-    let lists_method = |scope: &Scope| scope.methods().contains(&method);
-    let scopes: Vec<Scope> = Scope::ALL.iter().copied().filter(lists_method).collect();
-    if scopes.is_empty() { ScopeAccess::UnscopedOnly } else { ScopeAccess::AnyOf(scopes) }
+    match METHODS.iter().find(|known| known.name == method).map(|known| known.scopes) {
+        None | Some([]) => ScopeAccess::UnscopedOnly,
+        Some(scopes) => ScopeAccess::AnyOf(scopes.to_vec()),
+    }
 }
 
 /// Returns the names of all scopes.
@@ -313,7 +193,7 @@ impl fmt::Display for Scope {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rpc_policies::{Audit, METHODS, Role};
+    use crate::rpc_policies::{Audit, Role};
 
     /// The RPCs that a token may call only if it has no scopes. `StreamRecords` returns the data of
     /// many scopes at once.
@@ -330,14 +210,14 @@ mod tests {
                 && access_of(method.name) == ScopeAccess::UnscopedOnly
         });
         let names: Vec<&str> = lacks_scope.map(|method| method.name).collect();
-        assert_eq!(names, WITHOUT_SCOPE, "add each new RPC to a scope");
+        assert_eq!(names, WITHOUT_SCOPE, "give each new RPC a scope in its policy");
     }
 
     #[test]
-    fn scopes_list_only_existing_rpcs_and_read_only_scopes_change_nothing() {
-        for &scope in Scope::ALL {
-            for &name in scope.methods() {
-                let method = METHODS.iter().find(|method| method.name == name).expect(name);
+    fn scopes_open_no_credentials_and_read_only_scopes_change_nothing() {
+        for method in METHODS {
+            let name = method.name;
+            for scope in method.scopes {
                 assert!(!method.returns_credentials && !method.certificate_only, "{name}");
 
                 // Every change is audited. A link is audited too, but only passes on the right to read.
