@@ -50,9 +50,12 @@ fn main() -> Result<(), Box<dyn Error>> {
         "doctor",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
+    let mut compiler = protox::Compiler::new(["."])?;
+    compiler.include_imports(true).include_source_info(true).open_files(files)?;
+
     prost_build::Config::new()
-        .service_generator(Box::<services::SharedCodeGenerator>::default())
+        .service_generator(Box::new(services::SharedCodeGenerator::new(&compiler)))
         .extern_path(".cordboard.v1", "::api_types::v1")
-        .compile_fds(protox::compile(files, ["."])?)?;
+        .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

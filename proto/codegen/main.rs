@@ -2,10 +2,12 @@
 //!
 //! `core-types` gets the messages that the state machine uses, with the field metadata of the
 //! configuration (`reflection_codegen.rs`). `api-types` gets all other messages, the descriptors for
-//! gRPC reflection, and the access rules and audit policies of the RPCs (`rpc_policy_codegen.rs`).
+//! gRPC reflection, the access rules and audit policies of the RPCs (`rpc_policy_codegen.rs`), and the
+//! plain queries (`query_codegen.rs`).
 #![allow(clippy::print_stdout, reason = "a build script gives Cargo its instructions on stdout")]
 
 mod proto_docs_codegen;
+mod query_codegen;
 mod reflection_codegen;
 mod rpc_policy_codegen;
 mod standard_names;
@@ -114,6 +116,7 @@ fn generate_api_types() -> Result<(), Box<dyn Error>> {
     fs::write(out.join("enum_names.rs"), reflection_codegen::generate_api_enums(&pool)?)?;
     fs::write(out.join("definitions.rs"), proto_docs_codegen::generate(&pool)?)?;
     fs::write(out.join("methods.rs"), rpc_policy_codegen::generate(&pool)?)?;
+    fs::write(out.join("queries.rs"), query_codegen::generate(&pool)?)?;
     Ok(())
 }
 

@@ -6,9 +6,10 @@
 use std::{collections::BTreeSet, mem};
 
 use prost_build::{Method, Service, ServiceGenerator};
+use protox::Compiler;
 use quote::{ToTokens as _, format_ident};
 use syn::{
-    Arm, ImplItemFn, Lit, Pat, PatLit, parse_quote,
+    Arm, ImplItemFn, Lit, Pat, PatLit, TraitItemFn, parse_quote,
     visit_mut::{self, VisitMut},
 };
 
@@ -16,10 +17,25 @@ use syn::{
 const RAFT_SERVICE: &str = "Peer";
 
 /// The generator of the crate `proto`.
-#[derive(Default)]
 pub(crate) struct SharedCodeGenerator {
+    /// The paths of the RPCs that have the option `query`.
+    plain_queries: BTreeSet<String>,
     /// The Rust types of all requests and responses.
     messages: BTreeSet<String>,
+}
+
+impl SharedCodeGenerator {
+    pub(crate) fn new(files: &Compiler) -> Self {
+        let mut plain_queries = BTreeSet::new();
+        for service in files.descriptor_pool().services() {
+            for method in service.methods() {
+                if method.options().extensions().any(|(option, _)| option.name() == "query") {
+                    plain_queries.insert(format!("/{}/{}", service.full_name(), method.name()));
+                }
+            }
+        }
+        Self { plain_queries, messages: BTreeSet::new() }
+    }
 }
 
 impl ServiceGenerator for SharedCodeGenerator {
@@ -34,7 +50,8 @@ impl ServiceGenerator for SharedCodeGenerator {
         tonic.finalize(&mut code);
 
         let mut file = syn::parse_file(&code).expect("tonic generates valid Rust");
-        let mut rewriter = UnaryRewriter { service: &service, rewritten: 0 };
+        let mut rewriter =
+            UnaryRewriter { service: &service, plain_queries: &self.plain_queries, rewritten: 0 };
         rewriter.visit_file_mut(&mut file);
         assert_eq!(
             rewriter.rewritten,
@@ -59,6 +76,7 @@ impl ServiceGenerator for SharedCodeGenerator {
 /// Replaces the client's method and the server's match arm of each unary RPC.
 struct UnaryRewriter<'a> {
     service: &'a Service,
+    plain_queries: &'a BTreeSet<String>,
     rewritten: usize,
 }
 
@@ -85,6 +103,16 @@ impl VisitMut for UnaryRewriter<'_> {
             crate::unary::decode_response(crate::unary::call(&mut self.inner, #path, request).await)
         });
         self.rewritten += 1;
+    }
+
+    /// A node serves all plain queries with one function, so its service need not implement them.
+    fn visit_trait_item_fn_mut(&mut self, function: &mut TraitItemFn) {
+        let method = self.methods().find(|method| function.sig.ident == method.name);
+        let Some(path) = method.map(|method| self.path(method)) else { return };
+        if self.plain_queries.contains(&path) {
+            function.default = Some(parse_quote!({ Err(tonic::Status::unimplemented(#path)) }));
+            function.semi_token = None;
+        }
     }
 
     fn visit_arm_mut(&mut self, arm: &mut Arm) {

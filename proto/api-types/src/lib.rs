@@ -9,6 +9,7 @@ pub mod csv;
 pub mod history_csv;
 pub mod message_limits;
 pub mod proto_docs;
+pub mod queries;
 pub mod rpc_policies;
 pub mod sms;
 pub mod token_scopes;

@@ -16,7 +16,7 @@ use crate::{
         contact_command, context_command, conversation_command, database_command, delete_command,
         do_not_call_command, doctor_command, evaluation_command, explain_config_field,
         forecast_command, forget_command, gateway_command, get_config_command, import_command,
-        ivr_flow_command, legal_hold_command, man_pages, node_command, queue_command,
+        ivr_flow_command, legal_hold_command, list_command, man_pages, node_command, queue_command,
         recording_command, records_command, report_command, schedule_command, secret_command,
         shard_command, shell_completion, shift_command, simulate_command, sms_command,
         stats_command, status_command, tenant_command, token_command, top_dashboard,
@@ -169,6 +169,7 @@ async fn run(
             transcript_command::run(args, &mut cluster()?, output).await
         }
         CliCommand::Report(args) => report_command::run(args, &mut cluster()?, output).await,
+        CliCommand::List(args) => list_command::run(args, &mut cluster()?, output).await,
         CliCommand::Stats(args) => stats_command::run(args, &mut cluster()?, output).await,
         CliCommand::Records(args) => {
             records_command::run(args, &mut cluster()?, output.format).await

@@ -1,7 +1,9 @@
 //! Converts the fields of records to column values that both engines always accept.
 
-use api_types::TenantName;
-use api_types::v1::Record;
+use api_types::{
+    TenantName,
+    v1::{Channel, Record},
+};
 
 use crate::value::{TIME_MS_MAX, Value, without_nul};
 
@@ -74,4 +76,12 @@ fn truncate(text: &str, bytes_max: usize) -> String {
     let text = without_nul(text);
     let end = (0..=bytes_max.min(text.len())).rfind(|end| text.is_char_boundary(*end));
     text[..end.unwrap_or(0)].to_owned()
+}
+
+/// Returns the value of the column `subject` for a channel's tenant, queues, agents or teams.
+pub(crate) fn stored_subject(channel: Channel, subject: &str) -> String {
+    match channel {
+        Channel::Voice => subject.to_owned(),
+        text => format!("{}-{subject}", text.word()),
+    }
 }

@@ -22,7 +22,7 @@
 //! 4. Tables that several features use: `contacts`, `erased_calls`, `webhook_outbox`,
 //!    `do_not_call` and `message_delivery`.
 //! 5. Features: `transcript_queries`, `transcripts`, `recordings`, `sms`, `campaigns`, `quality`,
-//!    `queries`, `planning`, `text_contacts`, `conversations` and `job_queue`.
+//!    `planning`, `queries`, `text_contacts`, `conversations` and `job_queue`.
 //! 6. Operations on all features: `erasure`, `ingest`, `retention`, `recovery`, `tables` and `copy`.
 
 // This module comes first, so that its macros are in scope in all others.

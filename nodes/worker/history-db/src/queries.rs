@@ -1,4 +1,4 @@
-//! Answers the searches and reports of the `History` service.
+//! Answers the searches and reports of the `History` service, and the plain queries (ADR 0151).
 //!
 //! The cost of a query does not grow with the size of the history. Lists are read from an index in
 //! order, and continue after the previous page's last row. Reports add up totals that are updated
@@ -14,6 +14,7 @@ mod contact_report;
 mod contact_search;
 mod contact_variables;
 mod figure_calls;
+mod forecast_overrides;
 mod missed_recordings;
 mod participants;
 mod performance_report;
@@ -24,12 +25,18 @@ mod totals_reader;
 
 use api_types::{
     TenantName,
-    v1::{Channel, HistoryQueryResult, HistoryQueryTask},
+    queries::{EncodedPage, Request as Plain},
+    v1::{Channel, HistoryQueryResult, HistoryQueryTask, PlainQuery},
     worker_tasks::history::Request,
 };
 
-use crate::{Database, Error, Transaction, contacts::NewContact};
-pub(crate) use report_totals::{SurveyScore, WrapUp, add_scores, expire, stored_subject};
+use crate::{
+    Database, Error, Transaction,
+    contacts::NewContact,
+    transcript_queries::{category_report, unmatched_speech},
+};
+
+pub(crate) use report_totals::{SurveyScore, WrapUp, add_scores, expire};
 
 /// A page with long variables or notes ends early, because gRPC clients accept 4 MiB by default.
 const PAGE_BYTES_MAX: usize = 3 << 20;
@@ -38,10 +45,7 @@ impl Database {
     /// Runs a query that a node has validated.
     #[async_macros::boxed]
     pub async fn answer(&self, task: &HistoryQueryTask) -> Result<HistoryQueryResult, Error> {
-        let Some(query) = task.query.clone() else {
-            let reason = "the worker does not support this query; upgrade the worker";
-            return Err(Error::InvalidRequest(reason.into()));
-        };
+        let query = task.query.clone().ok_or_else(unknown_query)?;
         let result = match Request::from(query) {
             Request::Search(query, responder) => {
                 responder.reply(contact_search::run(self, task, &query).await?)
@@ -52,9 +56,6 @@ impl Database {
             Request::Changes(_, responder) => {
                 responder.reply(contact_changes::run(self, task).await?)
             }
-            Request::Activity(query, responder) => {
-                responder.reply(agent_activity::run(self, task, &query).await?)
-            }
             Request::AuditEntries(query, responder) => {
                 responder.reply(audit_entries::run(self, task, &query).await?)
             }
@@ -63,6 +64,14 @@ impl Database {
             }
             Request::Performance(query, responder) => {
                 responder.reply(performance_report::run(self, task, &query).await?)
+            }
+            Request::Plain(query, responder) => {
+                responder.reply(Box::pin(answer_plain_query(self, task, &query)).await?)
+            }
+
+            // The nodes of release 0.1.0 send these instead of plain queries.
+            Request::Activity(query, responder) => {
+                responder.reply(agent_activity::run(self, task, &query).await?)
             }
             Request::MissedRecordings(query, responder) => {
                 responder.reply(missed_recordings::run(self, task, &query).await?)
@@ -73,6 +82,35 @@ impl Database {
         };
         Ok(result.into_inner())
     }
+}
+
+/// Passes a plain query to its handler. The handler takes the tenant, the user's visibility, the period
+/// and the page from the task, and its other filters from the request.
+async fn answer_plain_query(
+    db: &Database,
+    task: &HistoryQueryTask,
+    query: &PlainQuery,
+) -> Result<EncodedPage, Error> {
+    Ok(match Plain::decode(query).ok_or_else(unknown_query)? {
+        Plain::ListAgentActivity(request, responder) => {
+            responder.page(agent_activity::run(db, task, &request).await?)
+        }
+        Plain::GetAgentReport(request, responder) => {
+            responder.page(agent_report::run(db, task, &request).await?)
+        }
+        Plain::ListMissedRecordings(request, responder) => {
+            responder.page(missed_recordings::run(db, task, &request).await?)
+        }
+        Plain::GetCategoryReport(request, responder) => {
+            responder.all(category_report::run(db, task, &request).await?)
+        }
+        Plain::GetUnmatchedSpeechReport(request, responder) => {
+            responder.all(unmatched_speech::report(db, task, &request).await?)
+        }
+        Plain::ListForecastOverrides(request, responder) => {
+            responder.all(forecast_overrides::run(db, task, &request).await?)
+        }
+    })
 }
 
 /// Makes a channel's new contacts and wrap-ups known to searches and reports. Their tenants must be
@@ -90,6 +128,10 @@ pub(crate) async fn index(
 /// Returns the task's tenant.
 fn tenant_of(task: &HistoryQueryTask) -> TenantName<&str> {
     TenantName::new(&task.tenant)
+}
+
+fn unknown_query() -> Error {
+    Error::InvalidRequest("the worker does not support this query; upgrade the worker".into())
 }
 
 /// Returns the error for a query that needs schema version 2 before the database has it.

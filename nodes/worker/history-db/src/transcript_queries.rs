@@ -1,6 +1,6 @@
 //! Answers the searches and reports of the `Transcripts` service, and keeps their indexes.
 
-mod category_report;
+pub(crate) mod category_report;
 pub(crate) mod contact_speech;
 mod search;
 mod text_conditions;
@@ -11,7 +11,7 @@ pub(crate) mod unmatched_speech;
 
 use api_types::{
     TenantName,
-    v1::{HistoryVisibility, TranscriptQueryResult, TranscriptQueryTask},
+    v1::{HistoryQueryTask, HistoryVisibility, TranscriptQueryResult, TranscriptQueryTask},
     worker_tasks::transcripts::Request,
 };
 
@@ -45,15 +45,23 @@ impl Database {
                 let id = signed(request.id).into();
                 responder.reply(transcript_rows::find(self, task, "voicemail_id", id).await?)
             }
+
+            // The nodes of release 0.1.0 send these instead of plain queries.
             Request::CategoryReport(request, responder) => {
-                responder.reply(category_report::run(self, task, &request).await?)
+                responder.reply(category_report::run(self, &as_plain(task), &request).await?)
             }
             Request::UnmatchedSpeech(request, responder) => {
-                responder.reply(unmatched_speech::report(self, task, &request).await?)
+                responder.reply(unmatched_speech::report(self, &as_plain(task), &request).await?)
             }
         };
         Ok(result.into_inner())
     }
+}
+
+/// Returns the task that a plain query's handler expects.
+fn as_plain(task: &TranscriptQueryTask) -> HistoryQueryTask {
+    let TranscriptQueryTask { tenant, visibility, from_ms, until_ms, page_size, .. } = task.clone();
+    HistoryQueryTask { tenant, visibility, from_ms, until_ms, page_size, ..Default::default() }
 }
 
 /// Returns the condition that the user may see the transcript `t`. A call's transcript is visible
@@ -69,10 +77,14 @@ fn is_visible(statement: &mut Statement<'_>, visibility: Option<&HistoryVisibili
     )
 }
 
-/// Returns the condition that a time column is within the task's period.
-fn is_in_period(statement: &mut Statement<'_>, task: &TranscriptQueryTask, column: &str) -> String {
-    let from = format!("{column} >= {}", statement.bind(Value::Time(task.from_ms)));
-    match task.until_ms {
+/// Returns the condition that a time column is within a period. An end of 0 means none.
+fn is_in_period(
+    statement: &mut Statement<'_>,
+    (from_ms, until_ms): (u64, u64),
+    column: &str,
+) -> String {
+    let from = format!("{column} >= {}", statement.bind(Value::Time(from_ms)));
+    match until_ms {
         0 => from,
         until_ms => format!("{from} AND {column} < {}", statement.bind(Value::Time(until_ms))),
     }

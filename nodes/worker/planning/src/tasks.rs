@@ -93,8 +93,9 @@ async fn dispatch(db: &Database, task: PlanningTask) -> Result<PlanningResult, F
         Request::SetOverride(request, to) => {
             to.reply(forecast_changes::set_override(&cx, request).await?)
         }
+        // The nodes of release 0.1.0 send this instead of a plain query.
         Request::ListOverrides(request, to) => {
-            to.reply(forecast_changes::overrides(&cx, &request.queue).await?)
+            to.reply(cx.store.override_list(&request.queue).await?)
         }
         Request::ImportShifts(request, to) => to.reply(shifts::import(cx, request).await?),
         Request::DeleteShifts(request, to) => to.reply(shifts::delete(&cx, &request).await?),

@@ -167,6 +167,7 @@ impl TaskExecutor {
         let capabilities = [
             Some(WorkerCapability::Basic),
             Some(WorkerCapability::Doctor),
+            Some(WorkerCapability::PlainQueries),
             self.mailer.is_configured().then_some(WorkerCapability::Smtp),
             self.tts.as_ref().map(|_| WorkerCapability::Tts),
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),

@@ -208,6 +208,12 @@ pub mod history {
     const QUERY: TaskProperties = sql("history_query", Budget::Query);
     const REPORT: TaskProperties = QUERY.budget(Budget::Report);
 
+    fn of_plain_query(query: &PlainQuery) -> TaskProperties {
+        let Some(declared) = crate::queries::find(&query.method) else { return QUERY };
+        let properties = if declared.is_report { REPORT } else { QUERY };
+        properties.timeout_s(declared.timeout_seconds.into())
+    }
+
     declare_tasks! {
         QueryHistory(HistoryQueryTask.query) -> HistoryQueryResult => QUERY;
 
@@ -215,10 +221,13 @@ pub mod history {
         Contact(GetContactRequest) -> (reply.Contact: Option<ContactRecord>) => QUERY;
         Changes(ListContactChangesRequest)
             -> (reply.Changes: Option<ListContactChangesResponse>, next: NextPage) => QUERY;
-        Activity(ListAgentActivityRequest) -> (reply.Activity: ListAgentActivityResponse, next: NextPage) => QUERY;
         AuditEntries(ListAuditEntriesRequest) -> (reply.AuditEntries: AuditEntryList, next: NextPage) => QUERY;
         Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => REPORT;
         Performance(PerformanceQuery) -> (reply.Performance: PerformanceReport, next: NextPage) => REPORT;
+        Plain(PlainQuery as query) -> (reply.Plain: Vec<u8>, next: NextPage) => of_plain_query(query);
+
+        // Release 0.1.0 has these instead of plain queries.
+        Activity(ListAgentActivityRequest) -> (reply.Activity: ListAgentActivityResponse, next: NextPage) => QUERY;
         MissedRecordings(ListMissedRecordingsRequest)
             -> (reply.MissedRecordings: ListMissedRecordingsResponse, next: NextPage) => QUERY;
         AgentReport(GetAgentReportRequest) -> (reply.AgentReport: crate::v1::AgentReport, next: NextPage) => REPORT;
@@ -243,6 +252,7 @@ pub mod planning {
         ImportHistory(Vec<u8>) -> (reply.HistoryImport: ForecastHistoryImport) => LONG;
         DeleteHistory(DeleteForecastHistoryRequest) -> (reply.Deleted: u32) => LONG;
         SetOverride(SetForecastOverrideRequest) -> (reply.DayOverride: ForecastOverride) => QUERY;
+        // Release 0.1.0 has this instead of a plain query.
         ListOverrides(ListForecastOverridesRequest) -> (reply.Overrides: ForecastOverrideList) => QUERY;
 
         ImportShifts(Vec<u8>) -> (reply.ShiftImport: ShiftImport) => LONG;
@@ -375,6 +385,8 @@ pub mod transcripts {
         Search(SearchTranscriptsRequest) -> (reply.Transcripts: SearchTranscriptsResponse, next: NextPage) => QUERY;
         Recording(GetRecordingTranscriptRequest) -> (reply.Transcript: Option<Transcript>) => QUERY;
         Voicemail(GetVoicemailTranscriptRequest) -> (reply.Transcript: Option<Transcript>) => QUERY;
+
+        // Release 0.1.0 has these instead of plain queries.
         CategoryReport(GetCategoryReportRequest) -> (reply.CategoryReport: crate::v1::CategoryReport) => REPORT;
         UnmatchedSpeech(GetUnmatchedSpeechReportRequest) -> (reply.UnmatchedSpeech: UnmatchedSpeechReport) => REPORT;
     }

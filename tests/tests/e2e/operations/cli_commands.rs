@@ -116,6 +116,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     read_history(&cli, &call)?;
     search_contacts(&cli, &call)?;
     plan_staffing(&cli)?;
+    print_plain_lists(&cli)?;
     upload_planning_files(&mut cli)?;
     manage_cluster(&cli)?;
     resend_report(&cli, &clock)?;
@@ -791,6 +792,31 @@ fn search_contacts(cli: &Cli, call: &str) -> anyhow::Result<()> {
         "agent activity --from yesterday",
         json!([{ "agent": "boris", "kind": "session" }, { "agent": "anna", "kind": "break" }]),
     )?;
+    Ok(())
+}
+
+/// Runs the example of every plain query, and compares some lists with their own commands.
+fn print_plain_lists(cli: &Cli) -> anyhow::Result<()> {
+    for query in api_types::queries::QUERIES {
+        let help = cli.text(&format!("list {} --help", query.command))?;
+        let example = help.lines().find_map(|line| line.trim().strip_prefix("cordctl list "));
+        let example = format!("list {}", example.context("the help has no example")?);
+        ensure!(cli.run(&example)?.is_array(), "{example}");
+        ensure!(cli.text(&format!("{example} -o csv"))?.contains(','), "{example} has no header");
+    }
+
+    let rows = |line: &str| -> anyhow::Result<Vec<Value>> {
+        let rows = cli.run(line)?.as_array().cloned().unwrap_or_default();
+        Ok(rows.iter().map(|it| json!([it["agent"], it["kind"], it["started_at_ms"]])).collect())
+    };
+    let activity = rows("agent activity --kind break --from yesterday")?;
+    ensure!(!activity.is_empty());
+    ensure!(rows("list agent-activity --kind break --from yesterday")? == activity);
+    ensure!(rows("list agent-activity --limit 1")?.len() == 1);
+
+    cli.expect("list agent-totals --from yesterday --agent anna", json!([{ "agent": "anna" }]))?;
+    cli.expect("list forecast-overrides --queue sales", json!([{ "excluded": true }]))?;
+    ensure!(cli.text("list forecast-overrides --queue nowhere").is_err());
     Ok(())
 }
 

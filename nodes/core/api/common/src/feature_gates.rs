@@ -20,7 +20,11 @@ pub fn require_feature(
     cluster_version: u32,
     VersionedFeature(what, feature): VersionedFeature,
 ) -> Result<(), Status> {
-    let since = feature.since();
+    require_version(cluster_version, what, feature.since())
+}
+
+/// Rejects an operation that needs the cluster version `since`, with upgrade instructions.
+pub fn require_version(cluster_version: u32, what: &str, since: u32) -> Result<(), Status> {
     if cluster_version >= since {
         return Ok(());
     }

@@ -20,20 +20,18 @@ use node_api::{
     tenant_scope::TenantScope,
 };
 use proto::v1::{
-    AgentReport, ChannelFilter, ContactRecord, ContactReport, GetAgentReportRequest,
-    GetContactReportRequest, GetContactRequest, GetPerformanceReportRequest, HistoryVisibility,
-    ListAgentActivityRequest, ListAgentActivityResponse, ListContactChangesRequest,
-    ListContactChangesResponse, ListMissedRecordingsRequest, ListMissedRecordingsResponse,
-    PerformanceReport, SearchContactsRequest, SearchContactsResponse, history_server,
+    ChannelFilter, ContactRecord, ContactReport, GetContactReportRequest, GetContactRequest,
+    GetPerformanceReportRequest, HistoryVisibility, ListContactChangesRequest,
+    ListContactChangesResponse, PerformanceReport, SearchContactsRequest, SearchContactsResponse,
+    history_server,
 };
 use tonic::{Request, Response, Status};
 
 use performance_planning::PERFORMANCE;
-use query_planning::{
-    ACTIVITY, AGENTS, CONTACTS, HOUR_OF_WEEK, MISSED_RECORDINGS, Plan, QueryPlanner, REPORT,
-};
+use query_planning::{CONTACTS, HOUR_OF_WEEK, Plan, QueryPlanner, REPORT};
 
 /// The implementation of the `History` gRPC service.
+#[derive(Clone)]
 pub struct HistoryService {
     /// Reads this node's replica of the directory.
     pub queries: LocalReplicaQueries,
@@ -106,23 +104,6 @@ impl history_server::History for HistoryService {
         Ok(Response::new(ListContactChangesResponse { next_cursor, ..page }))
     }
 
-    async fn list_agent_activity(
-        &self,
-        request: Request<ListAgentActivityRequest>,
-    ) -> Result<Response<ListAgentActivityResponse>, Status> {
-        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
-        let request = request.into_inner();
-        if !request.agent.is_empty() {
-            access.require_agent(&request.agent)?;
-        }
-        let planner = self.planner(scope, access).await?;
-        let (page, next) = self.run(planner.activity(request)).await?;
-        Ok(Response::new(ListAgentActivityResponse {
-            next_page_token: page_tokens::next(ACTIVITY, next),
-            ..page
-        }))
-    }
-
     async fn get_contact_report(
         &self,
         request: Request<GetContactReportRequest>,
@@ -167,35 +148,6 @@ impl history_server::History for HistoryService {
             next_page_token: page_tokens::next(PERFORMANCE, next),
             ..page
         }))
-    }
-
-    async fn list_missed_recordings(
-        &self,
-        request: Request<ListMissedRecordingsRequest>,
-    ) -> Result<Response<ListMissedRecordingsResponse>, Status> {
-        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
-        let planner = self.planner(scope, access).await?;
-        self.require_missed_recordings("the report of missed recordings").await?;
-        let (page, next) = self.run(planner.missed_recordings(request.into_inner())).await?;
-        Ok(Response::new(ListMissedRecordingsResponse {
-            next_page_token: page_tokens::next(MISSED_RECORDINGS, next),
-            ..page
-        }))
-    }
-
-    async fn get_agent_report(
-        &self,
-        request: Request<GetAgentReportRequest>,
-    ) -> Result<Response<AgentReport>, Status> {
-        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
-        let request = request.into_inner();
-        if !request.agent.is_empty() {
-            access.require_agent(&request.agent)?;
-        }
-        let planner = self.planner(scope, access).await?;
-        require_channels(&self.queries, request.channel()).await?;
-        let (page, next) = self.run(planner.agent_report(request)).await?;
-        Ok(Response::new(AgentReport { next_page_token: page_tokens::next(AGENTS, next), ..page }))
     }
 }
 

@@ -7,6 +7,7 @@ mod audit_log_service;
 mod database_service;
 mod erasure_service;
 pub mod history_service;
+mod plain_queries;
 mod planning_service;
 mod quality_service;
 mod recordings_service;
@@ -39,6 +40,7 @@ pub fn add_services(routes: &mut RoutesBuilder, context: &NodeContext, config: &
     let NodeContext { queries, shards, dispatcher, audio_store, .. } = context;
 
     let history = || HistoryService { queries: queries.clone(), dispatcher: dispatcher.clone() };
+    plain_queries::add_routes(routes, &history());
     routes.add_service(HistoryServer::new(history()));
     let audit_log = AuditLogService { history: history(), shards: shards.clone() };
     routes.add_service(AuditLogServer::new(audit_log));

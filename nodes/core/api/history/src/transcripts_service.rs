@@ -19,9 +19,8 @@ use node_api::{
     tenant_scope::TenantScope,
 };
 use proto::v1::{
-    AuditLine, CategoryReport, GetCategoryReportRequest, GetRecordingTranscriptRequest,
-    GetUnmatchedSpeechReportRequest, GetVoicemailTranscriptRequest, SearchTranscriptsRequest,
-    SearchTranscriptsResponse, Transcript, TranscriptQueryTask, UnmatchedSpeechReport,
+    AuditLine, GetRecordingTranscriptRequest, GetVoicemailTranscriptRequest,
+    SearchTranscriptsRequest, SearchTranscriptsResponse, Transcript, TranscriptQueryTask,
     transcripts_server,
 };
 use tonic::{Request, Response, Status};
@@ -114,22 +113,6 @@ impl transcripts_server::Transcripts for TranscriptsService {
                  speech-to-text engine"
             ))
         })
-    }
-
-    async fn get_category_report(
-        &self,
-        request: Request<GetCategoryReportRequest>,
-    ) -> Result<Response<CategoryReport>, Status> {
-        let planner = self.planner(&request).await?;
-        self.history.run(planner.category_report(request.into_inner())).await.map(Response::new)
-    }
-
-    async fn get_unmatched_speech_report(
-        &self,
-        request: Request<GetUnmatchedSpeechReportRequest>,
-    ) -> Result<Response<UnmatchedSpeechReport>, Status> {
-        let planner = self.planner(&request).await?;
-        self.history.run(planner.unmatched_speech(request.into_inner())).await.map(Response::new)
     }
 }
 

@@ -48,6 +48,13 @@ impl TaskDispatcher {
         self.state().database_streams()
     }
 
+    /// Returns whether every connected worker with a database has a capability.
+    pub fn all_database_workers_have(&self, capability: WorkerCapability) -> bool {
+        let state = self.state();
+        let mut workers = state.streams.values().filter(|stream| stream.database.is_some());
+        workers.all(|stream| stream.capabilities.contains(&capability))
+    }
+
     /// Tells the dispatcher which database the directory names.
     pub fn set_database(&self, attachment: DatabaseAttachment) {
         let mut state = self.state();

@@ -119,7 +119,9 @@ pub(super) fn truncate(message: &str) -> String {
 
 const fn missing_configuration(capability: WorkerCapability) -> &'static str {
     match capability {
-        WorkerCapability::Basic | WorkerCapability::Doctor => "no worker supports this task",
+        WorkerCapability::Basic | WorkerCapability::Doctor | WorkerCapability::PlainQueries => {
+            "no worker supports this task"
+        }
         WorkerCapability::Smtp => {
             "no SMTP server is configured on the leader node; set --smtp-server"
         }

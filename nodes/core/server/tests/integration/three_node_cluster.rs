@@ -29,6 +29,7 @@ mod ivr_http_lookups;
 mod live_cluster_status;
 mod login_passwords;
 mod multi_tenancy;
+mod plain_queries;
 mod recordings;
 mod slow_gateway_limits;
 mod sso;

@@ -47,7 +47,7 @@ impl Args {
             (CliCommand::Contact(_) | CliCommand::Transcript(_), "get") => {
                 CommandOutputKind::Object
             }
-            (CliCommand::Transcript(_), _) => CommandOutputKind::List,
+            (CliCommand::Transcript(_) | CliCommand::List(_), _) => CommandOutputKind::List,
             (CliCommand::Contact(_), "report" | "performance")
             | (CliCommand::Agent(_), "activity") => CommandOutputKind::List,
             (CliCommand::Get(get), _) if get.name.is_none() => CommandOutputKind::List,

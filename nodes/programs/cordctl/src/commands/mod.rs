@@ -37,6 +37,7 @@ mod history_queries;
 pub(crate) mod import_command;
 pub(crate) mod ivr_flow_command;
 pub(crate) mod legal_hold_command;
+pub(crate) mod list_command;
 mod list_import;
 mod login_password;
 pub(crate) mod man_pages;

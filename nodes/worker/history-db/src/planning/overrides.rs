@@ -1,10 +1,12 @@
 //! The days that managers have excluded from a queue's history, or whose forecast they have adjusted.
 
-use api_types::v1::journal_total::Kind;
+use api_types::v1::{ForecastOverride, ForecastOverrideList, journal_total::Kind};
+use jiff::{Timestamp, tz::Offset};
 
 use super::{Day, PlanningStore};
 use crate::{Error, row};
 
+const SECONDS_PER_DAY: i64 = 86_400;
 const OVERRIDES_MAX: u64 = 3_660;
 const OF_QUEUE: &str = "forecast_overrides WHERE tenant = $1 AND queue = $2";
 
@@ -25,12 +27,33 @@ sql_row! {
     }
 }
 
+impl DayOverride {
+    /// Returns the override as the API shows it.
+    #[must_use]
+    pub fn to_message(&self) -> ForecastOverride {
+        let midnight = Timestamp::from_second(self.day.max(0).saturating_mul(SECONDS_PER_DAY));
+        ForecastOverride {
+            date: Offset::UTC.to_datetime(midnight.unwrap_or_default()).date().to_string(),
+            excluded: self.is_excluded,
+            calls_percent: self.calls_percent as i32,
+            aht_percent: self.aht_percent as i32,
+            note: self.note.clone(),
+        }
+    }
+}
+
 impl PlanningStore {
     /// Returns a queue's overrides in order.
     #[async_macros::boxed]
     pub async fn overrides(&self, queue: &str) -> Result<Vec<DayOverride>, Error> {
         let sql = format!("SELECT @columns FROM {OF_QUEUE} ORDER BY day");
         self.db.fetch_all(&sql, &[self.tenant.as_ref().into(), queue.into()]).await
+    }
+
+    /// Returns a queue's overrides as the API shows them.
+    pub async fn override_list(&self, queue: &str) -> Result<ForecastOverrideList, Error> {
+        let overrides = self.overrides(queue).await?.iter().map(DayOverride::to_message).collect();
+        Ok(ForecastOverrideList { overrides })
     }
 
     /// Replaces a day's override. One without any effect only removes the stored one.

@@ -8,7 +8,12 @@ use api_types::{
 };
 
 use super::{PlanningStore, ROWS_PER_INSERT};
-use crate::{Error, Value, columns::signed, queries::stored_subject, row, statement::indexed_by};
+use crate::{
+    Error, Value,
+    columns::{signed, stored_subject},
+    row,
+    statement::indexed_by,
+};
 
 /// Ten years of quarter hours.
 const IMPORTED_INTERVALS_MAX: u64 = 3_660 * 96;

@@ -22,16 +22,17 @@ use api_types::{
     v1::{CallOutcome, CallPart, CallRecord, Channel},
 };
 
-pub(crate) use self::events::{SurveyScore, WrapUp};
 use self::series_rows::SeriesRows;
 use crate::{
     Error, Transaction, Value,
-    columns::{signed, stored_ms, stored_name},
+    columns::{signed, stored_ms, stored_name, stored_subject},
     contacts::{NewContact, direction_name, handling_agents::agent_parts},
     database::transaction::ROWS_PER_STEP,
     row,
     value::DAY_MS,
 };
+
+pub(crate) use self::events::{SurveyScore, WrapUp};
 
 /// The longest time between the starts of two consecutive calls of a series.
 const REPEAT_WINDOW_MS: u64 = 7 * DAY_MS;
@@ -126,14 +127,6 @@ struct Batch<'a> {
     series: SeriesRows,
     /// The last calls of the batch's callers, by tenant and phone number.
     last_calls: BTreeMap<(TenantName, String), LastCall>,
-}
-
-/// Returns the value of the column `subject` for a channel's tenant, queues, agents or teams.
-pub(crate) fn stored_subject(channel: Channel, subject: &str) -> String {
-    match channel {
-        Channel::Voice => subject.to_owned(),
-        text => format!("{}-{subject}", text.word()),
-    }
 }
 
 /// Counts a channel's new contacts and wrap-ups. Their tenants must be locked.

@@ -8,12 +8,12 @@ use api_types::{
 };
 
 use super::{
-    report_totals::{Counters, MessageCounters, Totals, VisitCounters, stored_subject},
+    report_totals::{Counters, MessageCounters, Totals, VisitCounters},
     tenant_of,
 };
 use crate::{
     Database, Error,
-    columns::signed,
+    columns::{signed, stored_subject},
     row::{self, Decode},
     statement::{Statement, sums_of},
     value::DAY_MS,

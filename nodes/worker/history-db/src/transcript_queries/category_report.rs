@@ -1,11 +1,14 @@
 //! Counts the transcribed calls of a period by category, and adds up their conversation metrics.
 
-use api_types::v1::{
-    CategoryReport, CategoryReportRow, ConversationMetrics, GetCategoryReportRequest,
-    TranscriptQueryTask,
+use api_types::{
+    TenantName,
+    v1::{
+        CategoryReport, CategoryReportRow, ConversationMetrics, GetCategoryReportRequest,
+        HistoryQueryTask,
+    },
 };
 
-use super::{is_in_period, is_visible, tenant_of, transcript_rows::with_talk_share};
+use super::{is_in_period, is_visible, transcript_rows::with_talk_share};
 use crate::{
     Database, Error,
     statement::{Statement, sums_of},
@@ -24,15 +27,15 @@ sql_row! {
     }
 }
 
-pub(super) async fn run(
+pub(crate) async fn run(
     db: &Database,
-    task: &TranscriptQueryTask,
+    task: &HistoryQueryTask,
     request: &GetCategoryReportRequest,
 ) -> Result<CategoryReport, Error> {
-    let mut statement = Statement::new(db, tenant_of(task));
+    let mut statement = Statement::new(db, TenantName::new(&task.tenant));
     let mut conditions = vec![
         "t.tenant = $1 AND t.source = 'recording' AND t.state = 'ready'".to_owned(),
-        is_in_period(&mut statement, task, "t.started_at"),
+        is_in_period(&mut statement, (task.from_ms, task.until_ms), "t.started_at"),
         is_visible(&mut statement, task.visibility.as_ref()),
     ];
     for (kind, name) in [("agent", &request.agent), ("queue", &request.queue)] {

@@ -167,7 +167,8 @@ impl Search<'_> {
                 )
             }
         };
-        let mut bounds = is_in_period(&mut statement, self.task, "c.started_at");
+        let mut bounds =
+            is_in_period(&mut statement, (self.task.from_ms, self.task.until_ms), "c.started_at");
         if let Some(after) = &self.task.after {
             let started = statement.bind(Value::Time(after.started_ms));
             let id = statement.bind(signed(after.contact_id));

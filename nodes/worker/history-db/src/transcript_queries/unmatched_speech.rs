@@ -1,11 +1,14 @@
 //! Stores what callers said to IVR flows without reaching an intent, and reports it.
 
-use api_types::v1::{
-    GetUnmatchedSpeechReportRequest, RecognitionOutcome, StepRecord, TranscriptQueryTask,
-    UnmatchedSpeechReport, UnmatchedSpeechRow, Utterance,
+use api_types::{
+    TenantName,
+    v1::{
+        GetUnmatchedSpeechReportRequest, HistoryQueryTask, RecognitionOutcome, StepRecord,
+        UnmatchedSpeechReport, UnmatchedSpeechRow, Utterance,
+    },
 };
 
-use super::{is_in_period, tenant_of};
+use super::is_in_period;
 use crate::{
     Database, Error, Transaction, Value,
     columns::{stored_name, stored_text},
@@ -85,13 +88,14 @@ fn unmatched(step: &StepRecord) -> impl Iterator<Item = (&Utterance, Option<&str
 }
 
 /// Returns the most frequent utterances in the contacts that the user may see.
-pub(super) async fn report(
+pub(crate) async fn report(
     db: &Database,
-    task: &TranscriptQueryTask,
+    task: &HistoryQueryTask,
     request: &GetUnmatchedSpeechReportRequest,
 ) -> Result<UnmatchedSpeechReport, Error> {
-    let mut statement = Statement::new(db, tenant_of(task));
-    let mut conditions = vec![is_in_period(&mut statement, task, "u.started_at")];
+    let mut statement = Statement::new(db, TenantName::new(&task.tenant));
+    let mut conditions =
+        vec![is_in_period(&mut statement, (task.from_ms, task.until_ms), "u.started_at")];
     if !request.flow.is_empty() {
         conditions.push(format!("u.flow = {}", statement.bind(request.flow.as_str())));
     }

@@ -2,9 +2,7 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use api_types::v1::{
-    Channel, Forecast, ForecastDay, ForecastInterval, ForecastOverride, GetForecastRequest,
-};
+use api_types::v1::{Channel, Forecast, ForecastDay, ForecastInterval, GetForecastRequest};
 use history_db::planning::DayOverride;
 
 use super::{Demand, StaffingRules, coverage::DayCoverage};
@@ -98,16 +96,6 @@ pub(crate) fn build(
     Ok(Forecast { accuracy, warnings: warnings.into_messages(), ..builder.plan })
 }
 
-pub(crate) fn override_message(change: &DayOverride) -> ForecastOverride {
-    ForecastOverride {
-        date: date(change.day).to_string(),
-        excluded: change.is_excluded,
-        calls_percent: change.calls_percent as i32,
-        aht_percent: change.aht_percent as i32,
-        note: change.note.clone(),
-    }
-}
-
 impl PlanBuilder<'_> {
     fn add_day(&mut self, forecast: &DayForecast, spread: Spread) -> Result<(), String> {
         let (day, history, size) = (forecast.day, self.history, self.scope.quarters);
@@ -166,7 +154,7 @@ impl PlanBuilder<'_> {
             hours_planned: coverage.map(|_| round(planned, 1)),
             hours_understaffed: coverage.map(|_| round(understaffed, 1)),
             holiday: history.is_holiday(day),
-            day_override: history.overrides.get(&day).map(override_message),
+            day_override: history.overrides.get(&day).map(DayOverride::to_message),
             intraday_correction_percent: forecast
                 .intraday_factor
                 .map(|it| round(100.0 * (it - 1.0), 1)),

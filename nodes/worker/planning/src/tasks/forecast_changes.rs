@@ -1,7 +1,7 @@
 //! Stores what managers add to forecasts: imported history, and overrides of days.
 
 use api_types::v1::{
-    ForecastHistoryImport, ForecastOverride, ForecastOverrideList, ImportForecastHistoryRequest,
+    ForecastHistoryImport, ForecastOverride, ImportForecastHistoryRequest,
     SetForecastOverrideRequest,
 };
 use history_db::planning::DayOverride;
@@ -10,7 +10,6 @@ use super::{Context, Failure, STEPS, compute, decode};
 use crate::{
     calendar::{Direction, date},
     forecast,
-    staffing::plan::override_message,
 };
 
 const NOTE_CHARS_MAX: usize = 200;
@@ -69,10 +68,5 @@ pub(super) async fn set_override(
     let (calls_percent, aht_percent) = (calls_percent.into(), aht_percent.into());
     let change = DayOverride { day, is_excluded: excluded, calls_percent, aht_percent, note };
     cx.store.set_override(&queue, &change).await?;
-    Ok(override_message(&change))
-}
-
-pub(super) async fn overrides(cx: &Context, queue: &str) -> Result<ForecastOverrideList, Failure> {
-    let overrides = cx.store.overrides(queue).await?;
-    Ok(ForecastOverrideList { overrides: overrides.iter().map(override_message).collect() })
+    Ok(change.to_message())
 }

@@ -10,17 +10,13 @@ use config::TenantCalendar;
 use node_api::page_tokens;
 use proto::v1::{
     ChannelFilter, ContactReportDay, ContactReportQuery, ContactSearchQuery, Country,
-    GetAgentReportRequest, GetContactReportRequest, GetContactRequest, HistoryPagePosition,
-    HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest, ListMissedRecordingsRequest,
-    SearchContactsRequest,
+    GetContactReportRequest, GetContactRequest, HistoryPagePosition, HistoryQueryTask,
+    HistoryVisibility, SearchContactsRequest,
 };
 
 // The names by which page tokens identify their lists.
 pub(super) const CONTACTS: &str = "contacts";
-pub(super) const ACTIVITY: &str = "activity";
 pub(super) const REPORT: &str = "report";
-pub(super) const MISSED_RECORDINGS: &str = "missed recordings";
-pub(super) const AGENTS: &str = "agents";
 
 /// The subject of a report by time that has no filter.
 pub(super) const WHOLE_TENANT: &str = "tenant";
@@ -35,8 +31,6 @@ const REPORT_PAGE_SIZE_MAX: u32 = 10_000;
 pub(super) const REPORT_DAYS_MAX: usize = 400;
 /// The interval for which the database keeps totals.
 const REPORT_INTERVAL_MS: u64 = 15 * 60_000;
-const MISSED_RECORDING_REASONS: [&str; 6] =
-    ["never-policy", "consent-refused", "stopped", "no-audio", "gaps", "one-way"];
 const FILTER_BYTES_MAX: usize = 1_024;
 
 /// The task for a valid request, or the error for the user.
@@ -104,37 +98,6 @@ impl QueryPlanner {
         let call_id = hex_id("call", &request.call_id)?;
         let request = GetContactRequest { call_id, contact_id: request.contact_id };
         self.task(history::Contact(request), (0, 0), 1, None)
-    }
-
-    pub(super) fn missed_recordings(
-        &self,
-        filter: ListMissedRecordingsRequest,
-    ) -> Plan<history::MissedRecordings> {
-        check_texts(&[("agent", &filter.agent), ("queue", &filter.queue)])?;
-        check_choice("reason", &filter.reason, &MISSED_RECORDING_REASONS)?;
-        let period = self.period(&filter.from, &filter.until, &filter.date)?;
-        let size = list_page_size(filter.page_size);
-        let after = page_tokens::decode(MISSED_RECORDINGS, &filter.page_token)?;
-        self.task(history::MissedRecordings(filter), period, size, after)
-    }
-
-    pub(super) fn activity(&self, filter: ListAgentActivityRequest) -> Plan<history::Activity> {
-        check_texts(&[("agent", &filter.agent), ("team", &filter.team)])?;
-        check_choice("kind", &filter.kind, &["session", "break"])?;
-        let period = self.period(&filter.from, &filter.until, &filter.date)?;
-        let size = list_page_size(filter.page_size);
-        let after = page_tokens::decode(ACTIVITY, &filter.page_token)?;
-        self.task(history::Activity(filter), period, size, after)
-    }
-
-    pub(super) fn agent_report(&self, filter: GetAgentReportRequest) -> Plan<history::AgentReport> {
-        check_texts(&[("agent", &filter.agent), ("team", &filter.team)])?;
-        let GetAgentReportRequest { from, until, date, .. } = &filter;
-        let from = if from.is_empty() && date.is_empty() { "today" } else { from.as_str() };
-        let period = self.period(from, until, date)?;
-        let size = list_page_size(filter.page_size);
-        let after = page_tokens::decode(AGENTS, &filter.page_token)?;
-        self.channel_task(filter.channel(), history::AgentReport(filter), period, size, after)
     }
 
     pub(super) fn report(&self, request: &GetContactReportRequest) -> Plan<history::Report> {
@@ -208,11 +171,22 @@ impl QueryPlanner {
         &self,
         channel: ChannelFilter,
         query: T,
-        (from_ms, until_ms): (u64, u64),
+        period: (u64, u64),
         page_size: u32,
         after: Option<HistoryPagePosition>,
     ) -> Plan<T> {
-        Ok(query.with_context(HistoryQueryTask {
+        Ok(query.with_context(self.context(channel, period, page_size, after)))
+    }
+
+    /// Returns a task that still lacks its query.
+    pub(crate) fn context(
+        &self,
+        channel: ChannelFilter,
+        (from_ms, until_ms): (u64, u64),
+        page_size: u32,
+        after: Option<HistoryPagePosition>,
+    ) -> HistoryQueryTask {
+        HistoryQueryTask {
             tenant: self.tenant.clone(),
             visibility: self.visibility.clone(),
             from_ms,
@@ -222,7 +196,7 @@ impl QueryPlanner {
             after,
             channel: channel.into(),
             query: None,
-        }))
+        }
     }
 }
 

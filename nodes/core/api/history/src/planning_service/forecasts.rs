@@ -4,9 +4,9 @@ use api_types::worker_tasks::planning;
 use prost::Message;
 use proto::v1::{
     DeleteForecastHistoryRequest, DeleteForecastHistoryResponse, Forecast, ForecastHistoryImport,
-    ForecastList, ForecastOverride, ForecastOverrideList, GetForecastRequest,
-    ImportForecastHistoryRequest, ListForecastOverridesRequest, ListForecastsRequest,
-    SetForecastOverrideRequest, SimulateStaffingRequest, StaffingSimulation, forecasts_server,
+    ForecastList, ForecastOverride, GetForecastRequest, ImportForecastHistoryRequest,
+    ListForecastsRequest, SetForecastOverrideRequest, SimulateStaffingRequest, StaffingSimulation,
+    forecasts_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -72,15 +72,6 @@ impl forecasts_server::Forecasts for PlanningService {
         let (requester, request) = self.open(request).await?;
         requester.require_change(&request.queue)?;
         self.run(requester, planning::SetOverride(request)).await.map(Response::new)
-    }
-
-    async fn list_forecast_overrides(
-        &self,
-        request: Request<ListForecastOverridesRequest>,
-    ) -> RpcResult<ForecastOverrideList> {
-        let (requester, request) = self.open(request).await?;
-        requester.require_queue(&request.queue)?;
-        self.run(requester, planning::ListOverrides(request)).await.map(Response::new)
     }
 }
 

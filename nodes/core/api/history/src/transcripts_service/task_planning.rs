@@ -3,14 +3,9 @@
 
 use api_types::worker_tasks::{WorkerTask as _, transcripts};
 use node_api::page_tokens;
-use proto::v1::{
-    GetCategoryReportRequest, GetUnmatchedSpeechReportRequest, SearchTranscriptsRequest,
-    TranscriptQueryTask,
-};
+use proto::v1::{SearchTranscriptsRequest, TranscriptQueryTask};
 
-use crate::history_service::query_planning::{
-    Plan, QueryPlanner, check_choice, check_texts, list_page_size,
-};
+use crate::history_service::query_planning::{Plan, QueryPlanner, check_choice, check_texts};
 
 /// The name by which page tokens identify a search.
 pub(super) const LIST: &str = "transcripts";
@@ -68,33 +63,6 @@ impl TaskPlanner {
         };
         Ok(transcripts::Search(filter).with_context(context))
     }
-
-    pub(super) fn category_report(
-        &self,
-        filter: GetCategoryReportRequest,
-    ) -> Plan<transcripts::CategoryReport> {
-        check_texts(&[("agent", &filter.agent), ("queue", &filter.queue)])?;
-        let (from_ms, until_ms) = self.report_period(&filter.from, &filter.until, &filter.date)?;
-        let context = TranscriptQueryTask { from_ms, until_ms, ..self.context() };
-        Ok(transcripts::CategoryReport(filter).with_context(context))
-    }
-
-    pub(super) fn unmatched_speech(
-        &self,
-        filter: GetUnmatchedSpeechReportRequest,
-    ) -> Plan<transcripts::UnmatchedSpeech> {
-        check_texts(&[("flow", &filter.flow)])?;
-        let (from_ms, until_ms) = self.report_period(&filter.from, &filter.until, &filter.date)?;
-        let page_size = list_page_size(filter.limit);
-        let context = TranscriptQueryTask { from_ms, until_ms, page_size, ..self.context() };
-        Ok(transcripts::UnmatchedSpeech(filter).with_context(context))
-    }
-
-    /// Returns the period of a report, which begins today unless the request says otherwise.
-    fn report_period(&self, from: &str, until: &str, date: &str) -> Result<(u64, u64), String> {
-        let from = if from.is_empty() && date.is_empty() { "today" } else { from };
-        self.history.period(from, until, date)
-    }
 }
 
 #[cfg(test)]
@@ -135,8 +103,6 @@ mod tests {
         assert_eq!((task.tenant.as_str(), task.language.as_str()), ("acme", "de"));
         assert_eq!((task.visibility.is_some(), task.from_ms, task.page_size), (true, 0, 50));
         assert_eq!(search(|it| it.page_size = u32::MAX).map(|task| task.page_size), Ok(200));
-        let task = message(planner().unmatched_speech(GetUnmatchedSpeechReportRequest::default()));
-        assert_eq!(task.map(|task| (task.from_ms, task.page_size)), Ok((MIDNIGHT_MS, 100)));
     }
 
     #[test]

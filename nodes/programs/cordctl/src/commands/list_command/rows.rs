@@ -1,0 +1,155 @@
+//! Derives the columns and the JSON of each plain query's rows from their fields.
+
+use api_types::with_query_lists;
+use proto::v1;
+use serde_json::Value;
+
+use super::ListRequest;
+use crate::{
+    cli_error::CliError,
+    cluster_connection::ClusterConnection,
+    json_output::{Json, ToJson},
+    list_rendering::TableRow,
+    output_rendering::OutputRenderer,
+    table_columns::TableColumn,
+};
+
+/// Converts a message, or one of its fields of a kind, to JSON.
+macro_rules! json {
+    ($message:expr, { $($name:ident $column:literal $kind:ident $nested:tt)* }) => {
+        Json::Object(vec![$((stringify!($name), json!($message.$name, $kind $nested))),*])
+    };
+    ($value:expr, Object $fields:tt) => { $value.as_ref().map(|it| json!(it, $fields)).to_json() };
+    ($value:expr, Objects $fields:tt) => {
+        Json::Array($value.iter().map(|it| json!(it, $fields)).collect())
+    };
+    ($value:expr, Id {}) => { crate::json_output::format_id($value).to_json() };
+    ($value:expr, Signed {}) => { Json::Value($value.into()) };
+    ($value:expr, Time {}) => { unless_unset($value).to_json() };
+    ($value:expr, $kind:ident {}) => { $value.to_json() };
+}
+
+/// Defines the column of a field.
+macro_rules! column {
+    ($name:ident $header:literal Count {}) => {
+        TableColumn::<Self>::count($header, |row| Some(row.0.$name.into()))
+    };
+    ($name:ident $header:literal Duration {}) => {
+        TableColumn::<Self>::duration($header, |row| Some(row.0.$name.into()))
+    };
+    ($name:ident $header:literal Time {}) => {
+        TableColumn::<Self>::timestamp($header, |row| unless_unset(row.0.$name))
+    };
+    ($name:ident $header:literal $kind:ident {}) => {
+        TableColumn::<Self>::text($header, |row| cell(&json!(row.0.$name, $kind {})))
+    };
+    ($name:ident $header:literal $kind:ident $nested:tt) => {
+        TableColumn::<Self>::text($header, |row| cell(&json!(row.0.$name, $kind $nested))).wide()
+    };
+}
+
+/// Defines a type of row for each query, and the function that prints a query's list.
+macro_rules! lists {
+    ($(
+        $Rpc:ident $command:literal $example:literal $Response:ident $rows:ident [$($token:ident)?]
+        $Row:ident { $($name:ident $header:literal $kind:ident $nested:tt)* }
+    )*) => {
+        pub(crate) const EXAMPLES: &str = concat!($("cordctl list ", $command, " ", $example, "\n"),*);
+
+        pub(super) async fn print(
+            request: ListRequest,
+            cluster: &mut ClusterConnection,
+            output: OutputRenderer,
+        ) -> Result<String, CliError> {
+            match request.query.command {
+                $($command => {
+                    let split = |page: v1::$Response| {
+                        let token = None$(.or(Some(page.$token)))?.unwrap_or_default();
+                        (page.$rows.into_iter().map($Rpc).collect(), token)
+                    };
+                    Box::pin(request.print(cluster, output, split)).await
+                })*
+                command => Err(CliError::Usage(format!("there is no list {command}"))),
+            }
+        }
+
+        $(
+            struct $Rpc(v1::$Row);
+
+            impl ToJson for $Rpc {
+                fn to_json(&self) -> Json {
+                    json!(self.0, { $($name $header $kind $nested)* })
+                }
+            }
+
+            impl TableRow for $Rpc {
+                const COLUMNS: &'static [TableColumn<Self>] = &[$(column!($name $header $kind $nested)),*];
+            }
+        )*
+    };
+}
+
+with_query_lists!(lists);
+
+/// A time that is 0 is not set.
+fn unless_unset(time_ms: u64) -> Option<u64> {
+    (time_ms != 0).then_some(time_ms)
+}
+
+/// Writes a value on one line: a list with commas, and an object as `name=value` pairs.
+fn cell(value: &Json) -> String {
+    match value {
+        Json::Value(Value::Null) => String::new(),
+        Json::Value(Value::String(text)) => text.clone(),
+        Json::Value(other) => other.to_string(),
+        Json::Array(items) => items.iter().map(cell).collect::<Vec<_>>().join(","),
+        Json::Object(fields) => {
+            let pairs = fields.iter().map(|(name, value)| format!("{name}={}", cell(value)));
+            pairs.collect::<Vec<_>>().join(" ")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cells<T: TableRow>(row: &T) -> Vec<String> {
+        T::COLUMNS.iter().map(|it| format!("{}: {}", it.header, it.csv_cell(row))).collect()
+    }
+
+    #[test]
+    fn columns_and_json_follow_from_the_fields() {
+        let lunch = v1::AgentBreakTotal { reason: "lunch".into(), count: 1, duration_ms: 500 };
+        let row = GetAgentReport(v1::AgentReportRow {
+            agent: "anna".into(),
+            sessions: 2,
+            logged_in_ms: 1_500,
+            breaks: vec![lunch],
+            ..Default::default()
+        });
+
+        let expected = [
+            "AGENT: anna",
+            "SESSIONS: 2",
+            "LOGGED IN: 1.5",
+            "BREAK: 0.0",
+            "BREAKS: reason=lunch count=1 duration_ms=500",
+            "DISPOSITIONS: ",
+        ];
+        assert_eq!(cells(&row), expected);
+
+        let json = serde_json::to_value(row.to_json()).expect("the row is valid JSON");
+        assert_eq!(json["logged_in_ms"], 1_500);
+        assert_eq!(json["breaks"][0]["reason"], "lunch");
+    }
+
+    #[test]
+    fn unset_time_is_empty_and_negative_number_keeps_its_sign() {
+        let ongoing = ListAgentActivity(v1::AgentActivity::default());
+        assert!(cells(&ongoing).contains(&"ENDED: ".to_owned()));
+
+        let fewer = v1::ForecastOverride { calls_percent: -20, ..Default::default() };
+        assert!(cells(&ListForecastOverrides(fewer)).contains(&"CALLS PERCENT: -20".to_owned()));
+    }
+}

@@ -1,0 +1,17 @@
+//! Lists a queue's excluded and adjusted days by date.
+
+use api_types::v1::{ForecastOverrideList, HistoryQueryTask, ListForecastOverridesRequest};
+
+use super::{not_migrated, tenant_of};
+use crate::{Database, Error};
+
+pub(super) async fn run(
+    db: &Database,
+    task: &HistoryQueryTask,
+    request: &ListForecastOverridesRequest,
+) -> Result<ForecastOverrideList, Error> {
+    if !db.has_journal_tables().await? {
+        return Err(not_migrated("planning"));
+    }
+    db.planning(tenant_of(task)).override_list(&request.queue).await
+}
