@@ -14,6 +14,7 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use history::RecordStore;
 use mtls::GrpcChannelPool;
 use proto::v1::{
@@ -103,7 +104,7 @@ enum CallTraceEvent {
 struct PendingCallTrace {
     at_us: u64,
     shard: u32,
-    tenant: String,
+    tenant: TenantName,
     call: CallRecord,
     /// The call's stored events, which are read just before the export.
     events: Vec<Record>,
@@ -141,7 +142,9 @@ impl CallTraceBuffer {
         }
         for (shard, record) in records {
             match &record.kind {
-                Some(record::Kind::Call(call)) => state.ended(now_us, shard, &record.tenant, call),
+                Some(record::Kind::Call(call)) => {
+                    state.ended(now_us, shard, TenantName::new(&record.tenant), call)
+                }
                 Some(record::Kind::CampaignAttempt(attempt))
                     if attempt.stage() != AttemptStage::Ended =>
                 {
@@ -260,7 +263,7 @@ impl TraceBufferState {
         self.push_event(CallTraceEvent::Command(completed, finished_us));
     }
 
-    fn ended(&mut self, now_us: u64, shard: u32, tenant: &str, call: &CallRecord) {
+    fn ended(&mut self, now_us: u64, shard: u32, tenant: TenantName<&str>, call: &CallRecord) {
         if self.ended.len() == ENDED_MAX {
             self.calls.remove(&call.call);
             return resource_limits::reached(ResourceLimit::Traces);
@@ -268,7 +271,7 @@ impl TraceBufferState {
         self.ended.push_back(PendingCallTrace {
             at_us: now_us,
             shard,
-            tenant: tenant.to_owned(),
+            tenant: tenant.into_owned(),
             call: call.clone(),
             events: Vec::new(),
         });
@@ -388,7 +391,7 @@ async fn read_events(
 ) -> Vec<PendingCallTrace> {
     let read = tokio::task::spawn_blocking(move || {
         for trace in &mut ended {
-            match records.call_records(trace.shard, &trace.tenant, trace.call.call) {
+            match records.call_records(trace.shard, trace.tenant.wire_name(), trace.call.call) {
                 Ok(events) => trace.events = events,
                 Err(error) => tracing::warn!(%error, "cannot read a call's events for its trace"),
             }

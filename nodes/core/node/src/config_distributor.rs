@@ -337,7 +337,7 @@ async fn update_parts(
     row: &TenantRow,
     from_version: u64,
 ) -> Result<Option<Vec<ChangeDocuments>>, ShardUnavailable> {
-    let (name, version) = (row.name.clone(), row.documents);
+    let (name, version) = (row.tenant_name().into_owned(), row.documents);
     let since = shards
         .queries()
         .read_directory_as_leader(move |directory: &Directory| {
@@ -350,7 +350,7 @@ async fn update_parts(
         let compare = move || {
             let mut changes = since.changes();
             changes.retain(|change| match change.document.as_deref() {
-                Some(document) => applies_to(document, &name),
+                Some(document) => applies_to(document, name.as_ref()),
                 None => change.tenant == name,
             });
             let removed = changes
@@ -374,7 +374,7 @@ async fn update_parts(
     let document_store = Arc::clone(&snapshot.documents);
     let compare = move || {
         let tenant_documents =
-            document_store.after(None).filter(|(_, document)| applies_to(document, &name));
+            document_store.after(None).filter(|(_, document)| applies_to(document, name.as_ref()));
         let tenant_documents: Vec<_> = tenant_documents
             .map(|(key, document)| (key, config::effective_document(&document_store, document)))
             .collect();
@@ -398,7 +398,7 @@ fn key_to_proto(key: &ConfigKey) -> DocumentKey {
 
 /// Returns whether a configuration document must be sent to a tenant. Time zones and trunks are
 /// shared by all tenants.
-fn applies_to(document: &Document, tenant: &str) -> bool {
+fn applies_to(document: &Document, tenant: TenantName<&str>) -> bool {
     match document.kind {
         Some(document::Kind::Zone(_) | document::Kind::Trunk(_)) => true,
         _ => document_tenant(document) == tenant,
@@ -412,10 +412,10 @@ async fn send_full_config(
     row: &TenantRow,
 ) -> Result<bool, ShardUnavailable> {
     let version = row.documents;
-    let (document_store, name) = (Arc::clone(&snapshot.documents), row.name.clone());
+    let (document_store, name) = (Arc::clone(&snapshot.documents), row.tenant_name().into_owned());
     let copy = move || {
         let tenant_documents =
-            document_store.documents().filter(|document| applies_to(document, &name));
+            document_store.documents().filter(|document| applies_to(document, name.as_ref()));
         tenant_documents
             .map(|document| {
                 Arc::unwrap_or_clone(config::effective_document(&document_store, document))

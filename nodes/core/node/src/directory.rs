@@ -1,6 +1,10 @@
 //! The cluster directory: the state machine of Raft shard 0, which stores the cluster's identity,
 //! configuration, nodes, shards, tenant placement and audit log. It performs no IO, reads no clock
 //! and parses no YAML.
+//!
+//! Read methods take a `TenantName`. The code that applies log entries compares and stores the
+//! entry's own text instead (`tenant_key`), because every release must decide alike even if an
+//! entry spells the default tenant the other way.
 
 mod api_tokens;
 pub mod audit_log;
@@ -230,7 +234,7 @@ impl Directory {
             Some(Kind::AttachDatabase(id)) => self.attach_database(id),
             Some(Kind::DetachDatabase(id)) => self.detach_database(&id),
             Some(Kind::WriteJournal(write)) => self.write_journal(write),
-            Some(Kind::ResumeDatabase(tenant)) => self.resume_database(&tenant),
+            Some(Kind::ResumeDatabase(selection)) => self.resume_database(&selection),
             Some(Kind::ChangeRecordingKeys(change)) => self.change_recording_keys(change),
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::Audit(audit)) => self.write_audit(audit),

@@ -157,7 +157,8 @@ async fn scrape(node: &MonitoredNode) -> String {
         .into_iter()
         .for_each(TenantGauges::clear);
     for TenantSummary { shard, tenant, name, totals, queues } in tenants {
-        let info = TenantInfoLabel { shard, tenant, tenant_name: name };
+        let tenant_name = name.display_name().to_owned();
+        let info = TenantInfoLabel { shard, tenant, tenant_name };
         metrics.tenant_info.get_or_create_owned(&info).set(1);
         queues.into_iter().for_each(|queue| metrics.queues.set(shard, tenant, queue));
         let label = TenantLabel { shard, tenant };

@@ -263,9 +263,9 @@ impl LocalReplicaQueries {
         tenant: u32,
         call: u64,
         now_ms: u64,
-    ) -> Result<(Option<CallDetail>, String), NotLeader> {
+    ) -> Result<(Option<CallDetail>, TenantName), NotLeader> {
         self.read_tenant_as_leader(tenant, move |shard, name| {
-            (shard.view_at(now_ms).call(call), name.to_owned())
+            (shard.view_at(now_ms).call(call), name.into_owned())
         })
         .await
     }
@@ -275,7 +275,7 @@ impl LocalReplicaQueries {
     async fn read_tenant_as_leader<T: Send + 'static>(
         &self,
         tenant: u32,
-        read: impl FnOnce(&acd::Tenant, &str) -> T + Send + 'static,
+        read: impl FnOnce(&acd::Tenant, TenantName<&str>) -> T + Send + 'static,
     ) -> Result<T, NotLeader> {
         let hosting_shard =
             self.owners.placement().shard_of(tenant).ok_or_else(NotLeader::default)?;
@@ -389,7 +389,7 @@ impl LocalReplicaQueries {
     async fn call_records(
         &self,
         tenant: u32,
-        name: String,
+        name: TenantName,
         call: u64,
     ) -> Result<Vec<Record>, NotLeader> {
         let records = self.records.clone();
@@ -398,7 +398,7 @@ impl LocalReplicaQueries {
         let read = tokio::task::spawn_blocking(move || {
             let mut found = Vec::new();
             for shard in shards {
-                found.extend(records.call_records(shard, &name, call)?);
+                found.extend(records.call_records(shard, name.wire_name(), call)?);
             }
             // Sort by time, because a call's records are spread over two shards if its tenant moved
             // during the call.
@@ -507,7 +507,7 @@ impl LocalReplicaQueries {
                     Some(TenantSummary {
                         shard,
                         tenant,
-                        name: TenantName::new(tenants.name(tenant)).display_name().to_owned(),
+                        name: tenants.name(tenant).into_owned(),
                         totals: state.totals(),
                         queues: limited(calls).chain(limited(text)).collect(),
                     })
@@ -527,7 +527,7 @@ pub struct TenantSummary {
     /// The tenant number.
     pub tenant: u32,
     /// The tenant's name.
-    pub name: String,
+    pub name: TenantName,
     /// The tenant's call and agent totals.
     pub totals: Totals,
     /// The tenant's queues.
@@ -540,7 +540,7 @@ fn quarantines(core: &ShardCore) -> Vec<ReplicaQuarantine> {
     let quarantined = shards.flat_map(|(shard, tenants)| {
         tenants.active_tenants().filter_map(move |tenant| {
             let quarantine = Some(tenants.quarantine(tenant)?.clone());
-            let name = TenantName::new(tenants.name(tenant)).display_name().to_owned();
+            let name = tenants.name(tenant).display_name().to_owned();
             Some(ReplicaQuarantine { shard, tenant, name, quarantine })
         })
     });

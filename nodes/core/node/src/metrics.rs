@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64};
 
+use api_types::TenantName;
 use prometheus_client::{
     encoding::{
         EncodeLabelSet,
@@ -539,13 +540,15 @@ pub fn metrics_sample() -> String {
     });
     metrics.dependencies.set(&dependencies.collect::<Vec<_>>());
     let provider = proto::v1::SmsProviderStatus { name: "carrier".into(), ..Default::default() };
-    metrics.sms.set_provider("", &provider);
+    metrics.sms.set_provider(TenantName::DEFAULT, &provider);
     metrics
         .webhooks
         .set(&[proto::v1::WebhookStatus { name: "crm".into(), ..Default::default() }], 0);
+
     let mut campaigns = metrics.campaigns.tenant_gauges();
     let running = vec!["renewals".to_owned()];
-    campaigns.set("main", &proto::v1::CampaignLeaseResult { running, ..Default::default() }, &[]);
+    let lease = proto::v1::CampaignLeaseResult { running, ..Default::default() };
+    campaigns.set(TenantName::DEFAULT, &lease, &[]);
     metrics.text()
 }
 

@@ -185,10 +185,14 @@ impl ShardTenants {
         self.hosted.contains_key(&tenant)
     }
 
-    /// Returns the tenant's name as stored in its CDRs and events. It is empty for the default
-    /// tenant and for a tenant that is not configured yet.
+    /// Returns the tenant's name. Until it is configured, that is the default tenant's name.
     #[must_use]
-    pub fn name(&self, tenant: u32) -> &str {
+    pub fn name(&self, tenant: u32) -> TenantName<&str> {
+        TenantName::new(self.stored_name(tenant))
+    }
+
+    /// Returns the text with which the state machine marks the tenant's CDRs and events.
+    fn stored_name(&self, tenant: u32) -> &str {
         self.hosted.get(&tenant).map_or("", |hosted| &hosted.name)
     }
 
@@ -226,7 +230,7 @@ impl ShardTenants {
 
         output.tenant = tenant;
         for record in &mut output.records {
-            self.name(tenant).clone_into(&mut record.tenant);
+            self.stored_name(tenant).clone_into(&mut record.tenant);
         }
         output
     }

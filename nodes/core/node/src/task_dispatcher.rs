@@ -169,14 +169,15 @@ impl TaskDispatcher {
     }
 
     /// Runs a task that produces a WAV file, such as text-to-speech, and parses the file. Such a task
-    /// names no tenant, so the caller says whose share it uses.
+    /// names no tenant, so the caller gives the key of the fair share that it uses: a tenant's
+    /// display name, or its number if the request has no name.
     pub async fn run_for_audio<T: WorkerTask<Output = Vec<u8>>>(
         &self,
-        tenant: &str,
+        share: &str,
         request: impl Into<TaskRequest<T>>,
     ) -> Result<AudioClip, WorkerTaskError> {
         let (task, properties) = request.into().into_parts();
-        let result = Box::pin(self.dispatch_for(tenant, &task, properties)).await?;
+        let result = Box::pin(self.dispatch_for(share, &task, properties)).await?;
         let file = T::decode(result).ok_or(WorkerTaskError::InvalidResult)?;
         audio::parse_stored_wav(&file).ok_or(WorkerTaskError::InvalidResult)
     }
@@ -193,7 +194,7 @@ impl TaskDispatcher {
 
     async fn dispatch_for(
         &self,
-        tenant: &str,
+        share: &str,
         task: &Task,
         properties: TaskProperties,
     ) -> Result<TaskResult, WorkerTaskError> {
@@ -201,7 +202,7 @@ impl TaskDispatcher {
             Span::child(format_args!("dispatch {}", properties.label), TraceSpanKind::Client);
         span.set("cordboard.task", properties.label);
 
-        let result = span.scope(self.run_in_time(tenant, task, properties)).await;
+        let result = span.scope(self.run_in_time(share, task, properties)).await;
         if let Err(error) = &result {
             error.record_in(&span);
         }
@@ -210,7 +211,7 @@ impl TaskDispatcher {
 
     async fn run_in_time(
         &self,
-        tenant: &str,
+        share: &str,
         task: &Task,
         properties: TaskProperties,
     ) -> Result<TaskResult, WorkerTaskError> {
@@ -220,7 +221,7 @@ impl TaskDispatcher {
         }
         self.check(properties.capability, properties.budget.priority())?;
 
-        let attempts = timeout_at(deadline, self.run_until(tenant, task, properties, deadline));
+        let attempts = timeout_at(deadline, self.run_until(share, task, properties, deadline));
         let result = attempts.await.map_err(|_| WorkerTaskError::TimedOut)??;
 
         match result.output.as_ref().and_then(WorkerTaskError::reported_in) {
@@ -231,12 +232,12 @@ impl TaskDispatcher {
 
     async fn run_until(
         &self,
-        tenant: &str,
+        share: &str,
         task: &Task,
         properties: TaskProperties,
         deadline: Instant,
     ) -> Result<TaskResult, WorkerTaskError> {
-        let _permit = self.0.budgets[properties.budget as usize].acquire(tenant).await?;
+        let _permit = self.0.budgets[properties.budget as usize].acquire(share).await?;
         idempotent_attempt::record_task()
             .await
             .map_err(|status| WorkerTaskError::Temporary(status.message().to_owned()))?;

@@ -173,13 +173,9 @@ impl TenantDialler {
             self.submit(command::Kind::OfferPermits(offer)).await?;
         }
         self.revoke_opted_out(&lease.opted_out_numbers).await?;
-        self.revoke_paused(&config.name, &lease.paused_automatically).await?;
+        self.revoke_paused(config.name.as_ref(), &lease.paused_automatically).await?;
         let status = self.node.shards.queries().campaign_status(tenant).await;
-        self.gauges.set(
-            TenantName::new(&config.name).display_name(),
-            &lease,
-            &status.unwrap_or_default(),
-        );
+        self.gauges.set(config.name.as_ref(), &lease, &status.unwrap_or_default());
         Ok(())
     }
 
@@ -243,7 +239,11 @@ impl TenantDialler {
 
     /// Revokes the permits of each automatically paused campaign once. Every revocation also
     /// invalidates the permits that other campaigns are leasing.
-    async fn revoke_paused(&mut self, tenant: &str, paused: &[String]) -> Result<(), RoundError> {
+    async fn revoke_paused(
+        &mut self,
+        tenant: TenantName<&str>,
+        paused: &[String],
+    ) -> Result<(), RoundError> {
         self.revoked.retain(|campaign| paused.contains(campaign));
         for campaign in paused {
             if self.revoked.contains(campaign) {
@@ -253,7 +253,7 @@ impl TenantDialler {
             self.submit(command::Kind::RevokePermits(revoke)).await?;
             self.revoked.insert(campaign.clone());
             tracing::warn!(
-                tenant = TenantName::new(tenant).display_name(),
+                tenant = tenant.display_name(),
                 campaign,
                 "a campaign is paused automatically; `cordctl campaign list` shows the reason"
             );

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use api_types::TenantName;
 use config::{ConfigKey, DocumentKind, DocumentStore};
 use node::directory::Directory;
 use proto::v1::{
@@ -15,8 +16,8 @@ use crate::webhook_delivery::subscriptions;
 pub struct TenantCampaignConfig {
     /// The tenant's number.
     pub number: u32,
-    /// The tenant's wire name.
-    pub name: String,
+    /// The tenant's name.
+    pub name: TenantName,
     pub(crate) cluster: String,
     /// True while the tenant's campaigns wait for `cordctl database resume`.
     pub is_suspended: bool,
@@ -29,15 +30,14 @@ impl TenantCampaignConfig {
     /// Reads the configuration of the first tenant that matches, if there is one.
     pub fn read(directory: &Directory, matches: impl Fn(&TenantRow) -> bool) -> Option<Self> {
         let row = directory.tenants().find(|row| matches(row))?;
-        let name = row.tenant_name().wire_name().to_owned();
         Some(Self {
             number: row.number,
             cluster: directory.identity()?.cluster.clone(),
             is_suspended: directory.journal().is_suspended(&row.name),
             documents: Arc::clone(directory.document_store()),
-            subscriptions: subscriptions(directory, [name.as_str()]),
+            subscriptions: subscriptions(directory, [row.tenant_name()]),
             creation_times: directory.campaign_creation_times(row.tenant_name()),
-            name,
+            name: row.tenant_name().into_owned(),
         })
     }
 
@@ -60,19 +60,22 @@ impl TenantCampaignConfig {
     /// Returns the Calendar documents of a campaign's holidays, in the campaign's order.
     pub(crate) fn calendars(&self, campaign: &Campaign) -> Vec<Arc<Document>> {
         let Some(kind) = DocumentKind::from_name("Calendar") else { return Vec::new() };
-        let keys = campaign.holidays.iter().map(|it| ConfigKey::new(kind, &self.name, it.clone()));
+        let keys = campaign
+            .holidays
+            .iter()
+            .map(|it| ConfigKey::new(kind, self.name.wire_name(), it.clone()));
         keys.filter_map(|key| self.documents.get(&key).cloned()).collect()
     }
 
     /// Returns the tenant's time zone.
     pub fn time_zone(&self) -> String {
-        let zone = self.documents.zone_of(&self.name);
+        let zone = self.documents.zone_of(self.name.wire_name());
         if zone.is_empty() { "UTC".to_owned() } else { zone }
     }
 
     /// Returns whether the tenant has this agent.
     pub fn has_agent(&self, name: &str) -> bool {
-        self.documents.find("Agent", &self.name, name).is_some()
+        self.documents.find("Agent", self.name.wire_name(), name).is_some()
     }
 
     /// Returns the E.164 prefixes that the cluster's outbound trunks match.
@@ -88,11 +91,11 @@ impl TenantCampaignConfig {
         });
         let holidays = campaigns.iter().filter_map(|it| self.holidays(it, now_ms)).collect();
         CampaignTask {
-            tenant: self.name.clone(),
+            tenant: self.name.wire_name().to_owned(),
             now_ms,
             holidays,
             campaigns,
-            country: self.documents.country_of(&self.name),
+            country: self.documents.country_of(self.name.wire_name()),
             subscriptions: self.subscriptions.clone(),
             centre,
             created_ms_by_campaign: self.creation_times.iter().cloned().collect(),
@@ -112,10 +115,12 @@ impl TenantCampaignConfig {
 
     fn documents_of_kind(&self, kind: &str) -> Vec<Arc<Document>> {
         let Some(kind) = DocumentKind::from_name(kind) else { return Vec::new() };
-        let start = ConfigKey::new(kind, &self.name, String::new());
+        let start = ConfigKey::new(kind, self.name.wire_name(), String::new());
         self.documents
             .after(Some(&start))
-            .take_while(|(key, document)| key.kind == kind && document.tenant == self.name)
+            .take_while(|(key, document)| {
+                key.kind == kind && document.tenant == self.name.wire_name()
+            })
             .map(|(_, document)| Arc::clone(document))
             .collect()
     }
@@ -169,7 +174,7 @@ mod tests {
         {
             let config = TenantCampaignConfig {
                 number: 1,
-                name: tenant.to_owned(),
+                name: TenantName::new(tenant).into_owned(),
                 cluster: String::new(),
                 is_suspended: false,
                 documents: Arc::clone(&documents),

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use api_types::worker_tasks::erasure;
+use api_types::{TenantName, worker_tasks::erasure};
 use node::{
     directory::Directory,
     monotonic_clock::now_us,
@@ -83,11 +83,11 @@ impl ErasureReplay {
 
     async fn replay(
         &self,
-        calls: BTreeMap<String, Vec<ErasedCall>>,
+        calls: BTreeMap<TenantName, Vec<ErasedCall>>,
     ) -> Result<(), WorkerTaskError> {
         database_journal::check(&self.shards, &self.dispatcher).await?;
         for (tenant, calls) in calls {
-            erase_from_database(&self.dispatcher, &tenant, &calls).await?;
+            erase_from_database(&self.dispatcher, tenant.as_ref(), &calls).await?;
         }
         Ok(())
     }
@@ -100,20 +100,23 @@ impl ErasureReplay {
 /// Erases a tenant's calls from the history database. Repeating it changes nothing.
 pub async fn erase_from_database(
     dispatcher: &TaskDispatcher,
-    tenant: &str,
+    tenant: TenantName<&str>,
     calls: &[ErasedCall],
 ) -> Result<(), WorkerTaskError> {
     for calls in calls.chunks(CALLS_PER_TRANSACTION) {
-        let (tenant, calls) = (tenant.to_owned(), calls.to_vec());
+        let (tenant, calls) = (tenant.wire_name().to_owned(), calls.to_vec());
         dispatcher.run(erasure::Erase(Tombstone { tenant, calls, ..Tombstone::default() })).await?;
     }
     Ok(())
 }
 
-fn erased_calls(directory: &Directory) -> BTreeMap<String, Vec<ErasedCall>> {
+fn erased_calls(directory: &Directory) -> BTreeMap<TenantName, Vec<ErasedCall>> {
     let mut by_tenant = BTreeMap::<_, Vec<_>>::new();
     for tombstone in directory.tombstones().list() {
-        by_tenant.entry(tombstone.tenant.clone()).or_default().extend(&tombstone.calls);
+        by_tenant
+            .entry(TenantName::new(&tombstone.tenant).into_owned())
+            .or_default()
+            .extend(&tombstone.calls);
     }
     by_tenant
 }

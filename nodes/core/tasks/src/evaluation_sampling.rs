@@ -17,15 +17,18 @@ const LOOK_BACK_MS: u64 = 35 * DAY_MS;
 /// How far a shard's clock can be ahead of this node's without its calls being ignored.
 const LOOK_AHEAD_MS: u64 = DAY_MS;
 
-/// Returns the task for a tenant (empty for `main`). Without rules, it removes their stored state.
-pub(crate) fn task(documents: &DocumentStore, tenant: &str, now_ms: u64) -> QualityTask {
+/// Returns the task for a tenant. Without rules, it removes their stored state.
+pub(crate) fn task(
+    documents: &DocumentStore,
+    tenant: TenantName<&str>,
+    now_ms: u64,
+) -> QualityTask {
     let rules = rules_of(documents, tenant);
     let form_names: BTreeSet<&str> = rules.iter().map(|rule| rule.form.as_str()).collect();
     let forms = form_names.into_iter().filter_map(|name| form(documents, tenant, name)).collect();
     let names = rules.iter().flat_map(|rule| &rule.evaluators).map(String::as_str);
     let evaluators = evaluators(documents, tenant, names.collect::<BTreeSet<_>>());
-    let tenant = TenantName::new(tenant).display_name();
-    let calendar = TenantCalendar::new(&documents.zone_of(tenant), now_ms);
+    let calendar = TenantCalendar::new(&documents.zone_of(tenant.wire_name()), now_ms);
     let schedule = |rule: SamplingRule| ScheduledSamplingRule {
         period_starts_ms: period_starts(&calendar, &rule, now_ms),
         rule: Some(rule),
@@ -33,7 +36,7 @@ pub(crate) fn task(documents: &DocumentStore, tenant: &str, now_ms: u64) -> Qual
     let round =
         SamplingRound { rules: rules.into_iter().map(schedule).collect(), forms, evaluators };
     let operation = Some(Operation::Sample(round));
-    QualityTask { tenant: tenant.to_owned(), now_ms, user: None, operation }
+    QualityTask { tenant: tenant.display_name().to_owned(), now_ms, user: None, operation }
 }
 
 fn period_starts(calendar: &TenantCalendar, rule: &SamplingRule, now_ms: u64) -> Vec<u64> {
@@ -75,7 +78,7 @@ mod tests {
         let parsed = config::parse(&[SourceFile { name: "f".into(), text: CONFIG.into() }]);
         let parsed = parsed.expect("the documents are valid").into_iter();
         let documents: DocumentStore = parsed.map(|it| Arc::unwrap_or_clone(it.document)).collect();
-        let task = task(&documents, "", MONDAY_MS + 1);
+        let task = task(&documents, TenantName::DEFAULT, MONDAY_MS + 1);
         let Some(Operation::Sample(round)) = task.operation else { panic!("it is not a round") };
 
         assert_eq!(task.tenant, "main");

@@ -161,7 +161,7 @@ impl HttpLookupClient {
         let Some(outcome) = error.map_or(Some(Ok(())), server_outcome) else { return };
         let Some(tenant_name) = self.contexts.tenant_name(tenant).await else { return };
 
-        let dependency = DependencyKind::Lookup.of_tenant(&tenant_name, server);
+        let dependency = DependencyKind::Lookup.of_tenant(tenant_name.display_name(), server);
         Span::current().set("cordboard.tenant", dependency.tenant_name.as_str());
         match outcome {
             Ok(()) => self.dispatcher.health().record_success(dependency),

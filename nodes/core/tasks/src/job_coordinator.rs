@@ -16,6 +16,7 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use jobs::Scheduler;
 use node::{
@@ -58,7 +59,7 @@ pub(crate) struct CoordinatorState {
     /// The backlog of transcripts is still reported after the last engine has gone, for the alert.
     has_seen_engine: bool,
     /// A tenant stays here until a round without sampling rules has removed their state.
-    sampled_tenants: BTreeSet<String>,
+    sampled_tenants: BTreeSet<TenantName>,
 }
 
 impl JobCoordinator {
@@ -90,7 +91,7 @@ impl JobCoordinator {
             };
 
             let polled = schedule.jobs.iter().filter(|it| it.kind() == ScheduledJobKind::SmsOutbox);
-            self.sms.update_gauges(&polled.map(|job| job.tenant.as_str()).collect());
+            self.sms.update_gauges(&polled.filter_map(job_list::tenant_of).collect());
             let schedule = JobSchedule { checked_at_us, ..schedule };
             if Feature::JobQueue.is_enabled(schedule.cluster_version) {
                 self.dispatcher.send_job_schedule(&schedule);
@@ -112,7 +113,8 @@ impl JobCoordinator {
         let schedule = queries.read_directory_as_leader(list).await.ok()?;
 
         let sampling = schedule.jobs.iter().filter(|job| job_list::has_sampling_rules(job));
-        self.state().sampled_tenants.extend(sampling.map(|job| job.tenant.clone()));
+        let tenants = sampling.filter_map(job_list::tenant_of).map(TenantName::into_owned);
+        self.state().sampled_tenants.extend(tenants);
         Some(schedule)
     }
 

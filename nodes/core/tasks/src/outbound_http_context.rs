@@ -63,8 +63,8 @@ impl OutboundHttpContextBuilder {
             })?;
         let mut secrets = BTreeMap::new();
         for (secret, access) in settings.secrets {
-            let Some(value) = self.secret(&settings.tenant, &secret, access).await else {
-                let tenant = TenantName::new(&settings.tenant).display_name();
+            let Some(value) = self.secret(settings.tenant.as_ref(), &secret, access).await else {
+                let tenant = settings.tenant.display_name();
                 self.log_throttled(&format!("{tenant}/{secret}"), || {
                     tracing::warn!(
                         tenant,
@@ -83,14 +83,17 @@ impl OutboundHttpContextBuilder {
             gateways: self.gateways_of(tenant).await,
             ports: self.ports.clone(),
             secrets,
-            tenant: settings.tenant,
+            tenant: settings.tenant.wire_name().to_owned(),
         })
     }
 
     /// Returns the name of the tenant with this number, if this node knows it.
-    pub(crate) async fn tenant_name(&self, tenant: u32) -> Option<String> {
+    pub(crate) async fn tenant_name(&self, tenant: u32) -> Option<TenantName> {
         let read = move |directory: &Directory| {
-            directory.tenants().find(|row| row.number == tenant).map(|row| row.name.clone())
+            directory
+                .tenants()
+                .find(|row| row.number == tenant)
+                .map(|row| row.tenant_name().into_owned())
         };
         self.shards.queries().read_local_directory(read).await.flatten()
     }
@@ -120,10 +123,17 @@ impl OutboundHttpContextBuilder {
 
     /// Returns a secret's value from the node's `--secrets` directory, or else from the cluster's
     /// store.
-    pub async fn secret(&self, tenant: &str, name: &str, access: SecretAccess) -> Option<String> {
+    pub async fn secret(
+        &self,
+        tenant: TenantName<&str>,
+        name: &str,
+        access: SecretAccess,
+    ) -> Option<String> {
         if let Some(folder) = self.secrets.as_ref().filter(|_| is_file_name(name)) {
+            // The default tenant's wire name is not a file name, so it has only the shared files.
+            let subfolder = tenant.wire_name();
             let tenant_path =
-                is_file_name(tenant).then(|| folder.join("tenants").join(tenant).join(name));
+                is_file_name(subfolder).then(|| folder.join("tenants").join(subfolder).join(name));
             for path in
                 tenant_path.into_iter().chain(access.may_use_shared_file.then(|| folder.join(name)))
             {
@@ -150,8 +160,7 @@ async fn read_secret(path: &Path) -> Option<String> {
 /// The tenant name, egress rules and secrets for an outbound HTTP request, as read from the
 /// cluster's configuration.
 struct EgressSettings {
-    /// The tenant's name. It is empty for the default tenant, `main`.
-    tenant: String,
+    tenant: TenantName,
     allow: Vec<String>,
     deny: Vec<String>,
     secrets: Vec<(String, SecretAccess)>,
@@ -161,18 +170,14 @@ impl EgressSettings {
     /// Reads the egress rules and secrets from this node's replica of the cluster directory.
     /// Returns `None` if that replica does not know the tenant yet.
     fn of(directory: &Directory, tenant: u32, secrets: Vec<String>) -> Option<Self> {
-        let tenant = directory
-            .tenants()
-            .find(|row| row.number == tenant)?
-            .tenant_name()
-            .wire_name()
-            .to_owned();
+        let tenant = directory.tenants().find(|row| row.number == tenant)?.tenant_name();
         let secrets = secrets
             .into_iter()
-            .map(|name| (name.clone(), directory.secret(&tenant, &name)))
+            .map(|name| (name.clone(), directory.secret(tenant, &name)))
             .collect();
         let centres = directory.document_store().of_kind_named("Centre");
-        let mut settings = Self { tenant, allow: Vec::new(), deny: Vec::new(), secrets };
+        let mut settings =
+            Self { tenant: tenant.into_owned(), allow: Vec::new(), deny: Vec::new(), secrets };
         for document in centres {
             if let Some(document::Kind::Centre(centre)) = &document.kind {
                 settings.allow.extend_from_slice(&centre.egress_allow);

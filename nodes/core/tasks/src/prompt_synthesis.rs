@@ -80,7 +80,7 @@ impl PromptSynthesiser {
         });
 
         let mut due = Vec::new();
-        let mut due_by_tenant = BTreeMap::<&str, usize>::new();
+        let mut due_by_tenant = BTreeMap::<&TenantName, usize>::new();
         for pending in &required.pending {
             let first = *first_seen.entry(pending.text_hash.clone()).or_insert_with(Instant::now);
             let in_backoff = now_us() / 1_000
@@ -128,7 +128,7 @@ impl PromptSynthesiser {
 
     async fn synthesise(&self, pending: &PendingTtsSynthesis) -> SynthesisedAudio {
         let mut synthesised = SynthesisedAudio {
-            tenant: pending.tenant.clone(),
+            tenant: pending.tenant.wire_name().to_owned(),
             prompt: pending.prompt.clone(),
             language: pending.language.clone(),
             source: pending.text_hash.clone(),
@@ -137,8 +137,8 @@ impl PromptSynthesiser {
         };
         let speech =
             SpeechTask { text: pending.text.clone(), language: pending.tts_language.clone() };
-        let tenant = TenantName::new(&pending.tenant).display_name();
-        match self.dispatcher.run_for_audio(tenant, SynthesizeSpeech(speech)).await {
+        let share = pending.tenant.display_name();
+        match self.dispatcher.run_for_audio(share, SynthesizeSpeech(speech)).await {
             Ok(clip) => match self.audio_store.save(audio::encode_wav(&clip)).await {
                 Ok(name) => (synthesised.sound, synthesised.length_ms) = (name, clip.length_ms()),
                 Err(fault) => synthesised.fault = fault,

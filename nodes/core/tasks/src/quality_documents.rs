@@ -4,23 +4,27 @@ use api_types::TenantName;
 use config::DocumentStore;
 use proto::v1::{Agent, EvaluationForm, HistoryVisibility, QualityUser, SamplingRule, document};
 
-/// Returns the forms of a tenant (empty for `main`) with their titles.
+/// Returns the forms of a tenant with their titles.
 pub fn forms<'a>(
     documents: &'a DocumentStore,
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
 ) -> impl Iterator<Item = (&'a EvaluationForm, &'a str)> {
     documents.of_kind_named("EvaluationForm").filter_map(move |document| match &document.kind {
-        Some(document::Kind::EvaluationForm(form)) if document.tenant == tenant => {
+        Some(document::Kind::EvaluationForm(form)) if document.tenant == tenant.wire_name() => {
             Some((form, document.title.as_str()))
         }
         _ => None,
     })
 }
 
-/// Returns a form of a tenant (empty for `main`) with its defaults filled in.
-pub fn form(documents: &DocumentStore, tenant: &str, name: &str) -> Option<EvaluationForm> {
+/// Returns a form of a tenant with its defaults filled in.
+pub fn form(
+    documents: &DocumentStore,
+    tenant: TenantName<&str>,
+    name: &str,
+) -> Option<EvaluationForm> {
     let document::Kind::EvaluationForm(form) =
-        documents.find("EvaluationForm", tenant, name)?.kind.as_ref()?
+        documents.find("EvaluationForm", tenant.wire_name(), name)?.kind.as_ref()?
     else {
         return None;
     };
@@ -34,15 +38,15 @@ pub fn with_defaults<T: api_types::Fields + Clone>(message: &T) -> T {
     message
 }
 
-/// Returns the active ones of the named users of a tenant (empty for `main`) whose role lets them evaluate,
+/// Returns the active ones of the named users of a tenant whose role lets them evaluate,
 /// each with the teams that they are limited to.
 pub fn evaluators<'a>(
     documents: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     names: impl IntoIterator<Item = &'a str>,
 ) -> Vec<QualityUser> {
     let users = names.into_iter().filter_map(|name| {
-        match documents.find("Agent", tenant, name)?.kind.as_ref()? {
+        match documents.find("Agent", tenant.wire_name(), name)?.kind.as_ref()? {
             document::Kind::Agent(user) if config::can_evaluate(user) && !user.deactivated => {
                 Some(user)
             }
@@ -50,7 +54,8 @@ pub fn evaluators<'a>(
         }
     });
     let evaluator = |user: &Agent| {
-        let members = user.leads.iter().flat_map(|team| documents.agents_of_team(tenant, team));
+        let members =
+            user.leads.iter().flat_map(|team| documents.agents_of_team(tenant.wire_name(), team));
         let agents = members.filter_map(|member| config::key(member)).map(|key| key.name);
         let limits = HistoryVisibility {
             // Only workers from before cluster version 15 decide by the current members.
@@ -66,17 +71,19 @@ pub fn evaluators<'a>(
 }
 
 /// Returns the tenant of each sampling rule.
-pub(crate) fn tenants_with_rules(documents: &DocumentStore) -> impl Iterator<Item = &str> {
-    documents
-        .of_kind_named("SamplingRule")
-        .map(|document| TenantName::new(&document.tenant).display_name())
+pub(crate) fn tenants_with_rules(
+    documents: &DocumentStore,
+) -> impl Iterator<Item = TenantName<&str>> {
+    documents.of_kind_named("SamplingRule").map(|document| TenantName::new(&document.tenant))
 }
 
-/// Returns the rules of a tenant (empty for `main`) with their defaults filled in.
-pub(crate) fn rules_of(documents: &DocumentStore, tenant: &str) -> Vec<SamplingRule> {
+/// Returns the rules of a tenant with their defaults filled in.
+pub(crate) fn rules_of(documents: &DocumentStore, tenant: TenantName<&str>) -> Vec<SamplingRule> {
     let rules =
         documents.of_kind_named("SamplingRule").filter_map(|document| match &document.kind {
-            Some(document::Kind::SamplingRule(rule)) if document.tenant == tenant => Some(rule),
+            Some(document::Kind::SamplingRule(rule)) if document.tenant == tenant.wire_name() => {
+                Some(rule)
+            }
             _ => None,
         });
     rules.map(with_defaults).collect()

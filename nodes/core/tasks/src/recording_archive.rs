@@ -54,7 +54,7 @@ pub(crate) fn task_for(
     subscriptions: Vec<WebhookSubscription>,
 ) -> RecordingTask {
     RecordingTask {
-        tenant: tenant.name.clone(),
+        tenant: tenant.name.display_name().to_owned(),
         tenant_number: tenant.number,
         keys: tenant.keys.clone(),
         now_ms: now_us() / 1_000,
@@ -71,7 +71,7 @@ impl RecordingTasks {
         visibility: Option<HistoryVisibility>,
         operation: T,
     ) -> Result<T::Output, WorkerTaskError> {
-        let subscriptions = self.subscriptions(&tenant.name).await?;
+        let subscriptions = self.subscriptions(tenant.name.as_ref()).await?;
         let context = RecordingTask { visibility, ..task_for(tenant, subscriptions) };
         self.dispatcher.run(operation.with_context(context)).await
     }
@@ -80,10 +80,10 @@ impl RecordingTasks {
     /// them with `recording.ready`.
     async fn subscriptions(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
     ) -> Result<Vec<WebhookSubscription>, WorkerTaskError> {
-        let owner = TenantName::new(tenant).wire_name().to_owned();
-        let read = move |directory: &Directory| subscriptions(directory, [owner.as_str()]);
+        let owner = tenant.into_owned();
+        let read = move |directory: &Directory| subscriptions(directory, [owner.as_ref()]);
         let found = self.shards.queries().read_local_directory(read).await;
         found.ok_or_else(|| WorkerTaskError::Temporary("this node is overloaded".to_owned()))
     }
@@ -112,7 +112,7 @@ impl RecordingTasks {
             self.commit_version(tenant, key).await?;
             let version = key_version(key);
             tracing::info!(
-                tenant = tenant.name,
+                tenant = tenant.name.display_name(),
                 version,
                 "took a recording key from the recording store"
             );
@@ -129,7 +129,7 @@ impl RecordingTasks {
     ) -> Result<(), KeyChangeError> {
         let result = self.commit(tenant, Change::Add(key.clone())).await;
         if let Err(KeyChangeError::Rejected(_)) = &result
-            && let Some(current) = self.tenant_as_leader(&tenant.name).await
+            && let Some(current) = self.tenant_as_leader(tenant.name.as_ref()).await
             && current.keys.iter().any(|stored| stored.public == key.public)
         {
             return Ok(());
@@ -191,9 +191,9 @@ impl RecordingTasks {
     }
 
     /// Reads a tenant's current keys, if this node leads the directory.
-    async fn tenant_as_leader(&self, name: &str) -> Option<RecordingTenant> {
-        let name = name.to_owned();
+    async fn tenant_as_leader(&self, name: TenantName<&str>) -> Option<RecordingTenant> {
+        let name = name.into_owned();
         let queries = self.shards.queries();
-        queries.read_directory_as_leader(move |it| it.recording_tenant(&name)).await.ok()?
+        queries.read_directory_as_leader(move |it| it.recording_tenant(name.as_ref())).await.ok()?
     }
 }

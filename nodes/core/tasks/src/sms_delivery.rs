@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use health::DependencyKind;
 use node::{
     directory::Directory, metrics::sms_metrics::SmsMetrics, task_dispatcher::WorkerTaskError,
@@ -33,7 +34,7 @@ const REVOKED_NUMBERS_MAX: usize = 10_000;
 pub(crate) struct SmsPolls {
     tasks: SmsTasks,
     metrics: SmsMetrics,
-    tenants: Mutex<BTreeMap<String, TenantState>>,
+    tenants: Mutex<BTreeMap<TenantName, TenantState>>,
 }
 
 /// What the leader remembers about a tenant between two polls.
@@ -62,12 +63,16 @@ impl SmsPolls {
     }
 
     /// Returns a tenant's next poll, or `None` if this node is not the leader or the tenant is gone.
-    pub(crate) async fn next_poll(&self, name: &str) -> Result<Option<SmsTask>, WorkerTaskError> {
+    pub(crate) async fn next_poll(
+        &self,
+        name: TenantName<&str>,
+    ) -> Result<Option<SmsTask>, WorkerTaskError> {
         let Some(tenant) = self.read_tenant(name).await else { return Ok(None) };
 
         // The poll also runs if this fails. The database itself holds back messages and dial permits
         // while the buffer has replies.
         if let Err(error) = Box::pin(self.tasks.store_buffered(&tenant)).await {
+            let name = name.display_name();
             self.tasks.contexts.log_throttled(&format!("sms {name}"), || {
                 tracing::warn!(tenant = name, %error, "cannot store the buffered SMS replies; retrying");
             });
@@ -113,7 +118,7 @@ impl SmsPolls {
     }
 
     /// Counts a poll's messages, and revokes the dial permits of the numbers that have opted out.
-    pub(crate) async fn record(&self, name: &str, mut status: SmsStatus) {
+    pub(crate) async fn record(&self, name: TenantName<&str>, mut status: SmsStatus) {
         for (reached, count) in &status.counts {
             self.metrics.count(reached, *count);
         }
@@ -139,7 +144,7 @@ impl SmsPolls {
     }
 
     /// Records the state of each provider's session in the provider's health.
-    fn record_health(&self, tenant: &str, previous: &TenantState, status: &SmsStatus) {
+    fn record_health(&self, tenant: TenantName<&str>, previous: &TenantState, status: &SmsStatus) {
         let health = self.tasks.dispatcher.health();
         for provider in &status.providers {
             // An HTTP session keeps the outcome of its last request, which must be able to expire.
@@ -149,7 +154,8 @@ impl SmsPolls {
                 continue;
             }
 
-            let dependency = DependencyKind::SmsProvider.of_tenant(tenant, &provider.name);
+            let dependency =
+                DependencyKind::SmsProvider.of_tenant(tenant.display_name(), &provider.name);
             match provider.state.as_str() {
                 "ready" => health.record_success(dependency),
                 "failing" => health.record_failure(dependency, &provider.error),
@@ -159,38 +165,39 @@ impl SmsPolls {
     }
 
     /// Notes that a poll has failed, so that the providers no longer count as ready.
-    pub(crate) fn record_failure(&self, name: &str) {
+    pub(crate) fn record_failure(&self, name: TenantName<&str>) {
         self.update(name, |state| {
             state.status.providers.iter_mut().for_each(|it| it.state.clear())
         });
     }
 
     /// Forgets the tenants that are no longer polled, and sets the gauges of the others.
-    pub(crate) fn update_gauges(&self, polled: &BTreeSet<&str>) {
+    pub(crate) fn update_gauges(&self, polled: &BTreeSet<TenantName<&str>>) {
         let mut tenants = self.tenants();
-        tenants.retain(|name, _| polled.contains(name.as_str()));
+        tenants.retain(|name, _| polled.contains(&name.as_ref()));
         self.metrics.clear_providers();
         for (tenant, state) in &*tenants {
             let providers = state.status.providers.iter();
             for provider in providers.filter(|it| state.sessions.contains_key(&it.name)) {
-                self.metrics.set_provider(tenant, provider);
+                self.metrics.set_provider(tenant.as_ref(), provider);
             }
         }
     }
 
-    async fn read_tenant(&self, name: &str) -> Option<SmsTenant> {
-        let name = name.to_owned();
+    async fn read_tenant(&self, name: TenantName<&str>) -> Option<SmsTenant> {
+        let name = name.into_owned();
         let read = move |directory: &Directory| {
-            Some(SmsTenant::of(directory, directory.tenants().find(|row| row.name == name)?))
+            let row = directory.tenants().find(|row| row.tenant_name() == name.as_ref())?;
+            Some(SmsTenant::of(directory, row))
         };
         self.tasks.shards.queries().read_directory_as_leader(read).await.ok()?
     }
 
-    fn update<T>(&self, name: &str, change: impl FnOnce(&mut TenantState) -> T) -> T {
-        change(self.tenants().entry(name.to_owned()).or_default())
+    fn update<T>(&self, name: TenantName<&str>, change: impl FnOnce(&mut TenantState) -> T) -> T {
+        change(self.tenants().entry(name.into_owned()).or_default())
     }
 
-    fn tenants(&self) -> MutexGuard<'_, BTreeMap<String, TenantState>> {
+    fn tenants(&self) -> MutexGuard<'_, BTreeMap<TenantName, TenantState>> {
         self.tenants.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -73,8 +73,8 @@ impl SsoClient {
         let output = output.await.unwrap_or(Err(WorkerTaskError::TimedOut));
 
         if let Some(tenant_name) = self.contexts.tenant_name(tenant).await {
-            let provider =
-                DependencyKind::IdentityProvider.of_tenant(&tenant_name, &server_name(&issuer));
+            let provider = DependencyKind::IdentityProvider
+                .of_tenant(tenant_name.display_name(), &server_name(&issuer));
             match &output {
                 Ok(_) => self.dispatcher.health().record_success(provider),
                 Err(error) if concerns_every_login(error, has_code) => {

@@ -33,16 +33,17 @@ pub(crate) struct TranscriptionTasks {
 }
 
 impl TranscriptionTasks {
-    /// Adds a tenant's settings and a voicemail's audio to a job's task. The tenant is named as in the
-    /// database. Returns `None` if this node does not lead the directory.
+    /// Adds a tenant's settings and a voicemail's audio to a job's task. A job for all tenants has
+    /// no `tenant`. Returns `None` if this node does not lead the directory.
     pub(crate) async fn add_settings(
         &self,
-        tenant: &str,
+        tenant: Option<TenantName<&str>>,
         requested: TranscriptionTask,
     ) -> Option<TranscriptionTask> {
-        let name = tenant.to_owned();
+        let name = tenant.map(TenantName::into_owned);
+        let read = move |it: &Directory| task_for(it, name.as_ref().map(TenantName::as_ref));
         let queries = self.audio_store.shards.queries();
-        let task = queries.read_directory_as_leader(move |it| task_for(it, &name)).await.ok()?;
+        let task = queries.read_directory_as_leader(read).await.ok()?;
 
         let mut operation = requested.operation;
         if let Some(Operation::TranscribeVoicemail(voicemail)) = &mut operation
@@ -70,12 +71,13 @@ impl TranscriptionTasks {
 }
 
 /// Returns a task that has only the settings of a tenant's Centre, given the tenant's name.
-fn settings(documents: &DocumentStore, name: &str) -> TranscriptionTask {
+fn settings(documents: &DocumentStore, name: TenantName<&str>) -> TranscriptionTask {
     let centre = documents_of(documents, "Centre", name).find_map(|kind| match kind {
         document::Kind::Centre(centre) => Some(centre),
         _ => None,
     });
-    let language = Some(documents.language_of(name)).filter(|language| !language.is_empty());
+    let language =
+        Some(documents.language_of(name.wire_name())).filter(|language| !language.is_empty());
     TranscriptionTask {
         default_language: language.unwrap_or_else(|| DEFAULT_LANGUAGE.to_owned()),
         policy: centre.map_or(0, |centre| centre.transcription),
@@ -86,23 +88,26 @@ fn settings(documents: &DocumentStore, name: &str) -> TranscriptionTask {
 }
 
 /// Builds a tenant's task, without its operation.
-fn task_for(directory: &Directory, name: &str) -> TranscriptionTask {
+fn task_for(directory: &Directory, name: Option<TenantName<&str>>) -> TranscriptionTask {
     // The database can have jobs of a tenant that no longer exists. This policy discards them.
-    let Some(tenant) = directory.recording_tenant(name) else {
+    let Some(tenant) = name.and_then(|name| directory.recording_tenant(name)) else {
         let policy = TranscriptionPolicy::Never.into();
-        return TranscriptionTask { tenant: name.to_owned(), policy, ..Default::default() };
+        let tenant = name.map_or("", |name| name.display_name()).to_owned();
+        return TranscriptionTask { tenant, policy, ..Default::default() };
     };
+
+    let name = tenant.name.as_ref();
     let documents = directory.document_store();
     let categories = documents_of(documents, "Category", name).filter_map(|kind| match kind {
         document::Kind::Category(category) => Some(category.clone()),
         _ => None,
     });
     TranscriptionTask {
-        tenant: tenant.name,
+        tenant: name.display_name().to_owned(),
         tenant_number: tenant.number,
         keys: tenant.keys,
         categories: categories.collect(),
-        subscriptions: subscriptions(directory, [TenantName::new(name).wire_name()]),
+        subscriptions: subscriptions(directory, [name]),
         ..settings(documents, name)
     }
 }
@@ -110,9 +115,8 @@ fn task_for(directory: &Directory, name: &str) -> TranscriptionTask {
 pub(crate) fn documents_of<'a>(
     documents: &'a DocumentStore,
     kind: &str,
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
 ) -> impl Iterator<Item = &'a document::Kind> + use<'a> {
     let all = documents.of_kind_named(kind);
-    all.filter(move |it| TenantName::new(&it.tenant).display_name() == tenant)
-        .filter_map(|it| it.kind.as_ref())
+    all.filter(move |it| TenantName::new(&it.tenant) == tenant).filter_map(|it| it.kind.as_ref())
 }

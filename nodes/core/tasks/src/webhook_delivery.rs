@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use api_types::TenantName;
 use health::DependencyKind;
 use node::{
     directory::{ConfiguredWebhook, Directory},
@@ -37,11 +38,12 @@ impl WebhookTasks {
         webhook: &ConfiguredWebhook,
         sending_ms: u32,
     ) -> Result<WebhookEndpoint, WorkerTaskError> {
-        let (tenant, name) = (&webhook.subscription.tenant, &webhook.document.secret);
-        let (owner, secret) = (tenant.clone(), name.clone());
+        let tenant = TenantName::new(&webhook.subscription.tenant);
+        let name = &webhook.document.secret;
+        let (owner, secret) = (tenant.into_owned(), name.clone());
         let read = move |directory: &Directory| {
-            let row = directory.tenants().find(|row| row.tenant_name().wire_name() == owner)?;
-            Some((row.number, directory.secret(&owner, &secret)))
+            let row = directory.tenants().find(|row| row.tenant_name() == owner.as_ref())?;
+            Some((row.number, directory.secret(owner.as_ref(), &secret)))
         };
         let found = self.shards.queries().read_local_directory(read).await.flatten();
         let (number, access) = found.ok_or_else(|| {
@@ -65,8 +67,8 @@ impl WebhookTasks {
     }
 
     /// Records the outcome of an attempt in the webhook's health. The error is empty for a success.
-    pub fn record_attempt(&self, tenant: &str, webhook: &str, error: &str) {
-        let dependency = DependencyKind::Webhook.of_tenant(tenant, webhook);
+    pub fn record_attempt(&self, tenant: TenantName<&str>, webhook: &str, error: &str) {
+        let dependency = DependencyKind::Webhook.of_tenant(tenant.display_name(), webhook);
         match error {
             "" => self.dispatcher.health().record_success(dependency),
             error => self.dispatcher.health().record_failure(dependency, error),
@@ -105,10 +107,10 @@ pub fn signing_key_error(webhook: &ConfiguredWebhook, value: Option<&str>) -> Op
     ))
 }
 
-/// Returns the webhooks of these tenants (empty for `main`), for a batch of their records.
+/// Returns the webhooks of these tenants, for a batch of their records.
 pub(crate) fn subscriptions<'a>(
     directory: &Directory,
-    tenants: impl IntoIterator<Item = &'a str>,
+    tenants: impl IntoIterator<Item = TenantName<&'a str>>,
 ) -> Vec<WebhookSubscription> {
     let tenants: BTreeSet<_> = tenants.into_iter().collect();
     let webhooks = tenants.into_iter().flat_map(|tenant| directory.webhooks(Some(tenant)));

@@ -1,6 +1,7 @@
 //! The `Admin` gRPC service for users and their tools. Any node serves it, and reads from the shard
 //! leaders where consistency matters.
 
+use api_types::TenantName;
 use history::RecordStore;
 use node::{
     acd_proto_conversion,
@@ -387,7 +388,7 @@ impl admin_server::Admin for AdminService {
             // Hide configuration documents that the cluster generates itself, such as time zone
             // rules.
             config::DocumentKind::of(document).is_some_and(|(kind, _)| kind.is_user_kind())
-                && scope.record_name().is_none_or(|tenant| document.tenant == tenant)
+                && scope.includes(TenantName::new(&document.tenant))
                 && matches_filter(document, &filter)
         };
         let mut documents: Vec<_> = directory.documents.into_iter().filter(is_visible).collect();

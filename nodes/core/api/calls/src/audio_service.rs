@@ -4,6 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use api_types::{
+    TenantName,
     token_scopes::Scope,
     worker_tasks::{Budget, DecodeAudio, SynthesizeSpeech, TaskRequest},
 };
@@ -51,8 +52,8 @@ impl sounds_server::Sounds for AudioService {
         let chunks = stream::iter([Ok(first)]).chain(chunks);
         let mut bytes = collect_chunks(chunks, api_types::SOUND_FILE_BYTES_MAX).await?;
         audio::add_missing_header(&mut bytes, &extension);
-        let tenant = scope.tenant_or_default().display_name();
-        let decoded = self.dispatcher.run_for_audio(tenant, DecodeAudio(bytes.into()));
+        let share = scope.tenant_or_default().display_name();
+        let decoded = self.dispatcher.run_for_audio(share, DecodeAudio(bytes.into()));
         let sound = decoded.await.map_err(|error| match error {
             WorkerTaskError::Permanent(why) => Status::invalid_argument(why),
             WorkerTaskError::OverShare(_) => Status::resource_exhausted(error.to_string()),
@@ -116,9 +117,9 @@ impl sounds_server::Sounds for AudioService {
             .check(WorkerCapability::Tts, TaskPriority::Live)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
         let task = TaskRequest::from(SynthesizeSpeech(SpeechTask { text: name, language }));
-        let tenant = tenant_number.to_string();
+        let share = tenant_number.to_string();
         let synthesised =
-            self.dispatcher.run_for_audio(&tenant, task.with_budget(Budget::CallerName));
+            self.dispatcher.run_for_audio(&share, task.with_budget(Budget::CallerName));
         // The engine's error may contain the caller's name, so it is logged only at debug level.
         let synthesised = synthesised.await.inspect_err(
             |error| tracing::debug!(%error, "the TTS engine failed to synthesise a caller name"),
@@ -133,17 +134,18 @@ impl sounds_server::Sounds for AudioService {
         &self,
         request: Request<ListPromptsRequest>,
     ) -> Result<Response<ListPromptsReply>, Status> {
-        let own_tenant = TenantScope::of(&request)?.record_name().map(str::to_owned);
+        let own_tenant = TenantScope::of(&request)?.tenant().map(TenantName::into_owned);
         let own_tenant = own_tenant.filter(|_| {
             request.get_ref().tenant.is_empty()
                 || request.extensions().get::<Arc<AuthenticatedUser>>().is_some()
         });
-        let tenant = own_tenant.unwrap_or_else(|| request.into_inner().tenant);
+        let tenant =
+            own_tenant.unwrap_or_else(|| TenantName::new(&request.get_ref().tenant).into_owned());
         let rows = self
             .audio_store
             .shards
             .queries()
-            .read_local_directory(move |directory| directory.prompt_rows(&tenant))
+            .read_local_directory(move |directory| directory.prompt_rows(tenant.as_ref()))
             .await;
         let mut prompts = rows.ok_or_else(not_loaded_status)?;
         self.add_recording_lengths(&mut prompts).await;
@@ -173,13 +175,13 @@ impl AudioService {
 
     /// Returns whether the audio is one of the tenant's live or drafted prompts, or a voicemail.
     async fn may_fetch(&self, user: &AuthenticatedUser, sound: &str) -> Result<bool, Status> {
-        let tenant = user.tenant.wire_name();
-        let (own_tenant, hash) = (tenant.to_owned(), sound.to_owned());
+        let tenant = user.tenant.as_ref();
+        let (own_tenant, hash) = (tenant.into_owned(), sound.to_owned());
         let is_prompt = move |directory: &Directory| {
-            directory.prompt_rows(&own_tenant).iter().any(|row| row.sound == hash)
+            directory.prompt_rows(own_tenant.as_ref()).iter().any(|row| row.sound == hash)
                 || directory
                     .flow_drafts()
-                    .of_tenant(&own_tenant)
+                    .of_tenant(own_tenant.as_ref())
                     .any(|it| it.audio_files.contains(&hash))
         };
         if self.audio_store.shards.queries().read_local_directory(is_prompt).await == Some(true) {

@@ -27,7 +27,7 @@ impl AdminService {
         // tenants by Unix time, so that each group can be sent the same query.
         let mut tenants_by_time: BTreeMap<u64, Vec<TenantRow>> = BTreeMap::new();
         for row in self.querier.tenants(scope).await? {
-            let times = RequestTimes::new(&self.querier.shards, &row.name);
+            let times = RequestTimes::new(&self.querier.shards, row.tenant_name());
             let at_ms = times.future("at", &at, at_ms).await?;
             tenants_by_time.entry(at_ms).or_default().push(row);
         }
@@ -132,7 +132,7 @@ impl AdminService {
     /// end is given either as local time in `text` or, if `text` is empty, in `ms`. The value 0
     /// means to reopen immediately.
     async fn closure_end_ms(&self, row: &TenantRow, text: &str, ms: u64) -> Result<u64, Status> {
-        let times = RequestTimes::new(&self.querier.shards, &row.name);
+        let times = RequestTimes::new(&self.querier.shards, row.tenant_name());
         let until_ms = times.future("until", text, ms).await?;
         if until_ms != 0 && until_ms <= now_us() / 1_000 {
             return Err(Status::invalid_argument(

@@ -75,7 +75,7 @@ impl CallRecordStreams {
                 RecordFilter::KINDS.join(", ")
             ))
         })?;
-        let kinds = kinds.of_tenant(scope.record_name());
+        let kinds = kinds.of_tenant(scope.tenant().map(|tenant| tenant.wire_name()));
         let place = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| {
             resource_limits::reached(ResourceLimit::RecordStreams);
             Status::resource_exhausted(format!(

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use api_types::TenantName;
 use auth::AuthenticatedUser;
 use node::{acd_proto_conversion::id_to_hex, random_u64, rbac::requester_name};
 use node_api::{access_control::TenantAccessLevel, tenant_scope::TenantScope};
@@ -43,7 +44,7 @@ impl Calls for CallsService {
 
         let (shard, tenant) = self.tenant_of(&scope, &command.agent).await?;
         let documents = querier.shards.queries().document_store().await;
-        command.country = documents.and_then(|documents| documents.country_of(&tenant));
+        command.country = documents.and_then(|documents| documents.country_of(tenant.wire_name()));
 
         let id = random_u64().map_err(|_| Status::internal("cannot generate a call ID"))?;
         command.call = id;
@@ -60,17 +61,21 @@ impl Calls for CallsService {
 impl CallsService {
     /// Returns the number and the name of the agent's tenant. A callback belongs to the tenant that
     /// the request selects.
-    async fn tenant_of(&self, scope: &TenantScope, agent: &str) -> Result<(u32, String), Status> {
+    async fn tenant_of(
+        &self,
+        scope: &TenantScope,
+        agent: &str,
+    ) -> Result<(u32, TenantName), Status> {
         let querier = &self.0.querier;
         if !agent.is_empty() {
             let (shard, agent) = querier.agent(scope, agent.to_owned()).await?;
-            return Ok((shard, agent.tenant));
+            return Ok((shard, TenantName::new(&agent.tenant).into_owned()));
         }
 
-        let scope = TenantScope::for_tenant(scope.tenant_or_default().wire_name());
+        let scope = TenantScope::for_tenant(scope.tenant_or_default());
         let row = querier.tenants(&scope).await?.pop();
         let row = row.ok_or_else(|| Status::not_found("there is no such tenant"))?;
-        Ok((row.number, row.name))
+        Ok((row.number, row.tenant_name().into_owned()))
     }
 }
 

@@ -125,11 +125,11 @@ mod tests {
         assert_eq!(numbers(&all), ["of nobody", "of main", "of acme", "of an earlier release"]);
         assert_eq!((all[2].tenant.as_str(), all[2].trunk.as_str()), ("acme", "carrier"));
 
-        let main = visible(&TenantScope::for_tenant("main"));
+        let main = visible(&TenantScope::for_tenant(TenantName::DEFAULT));
         assert_eq!(numbers(&main), ["of nobody", "of main"]);
         assert_eq!(main[0].source, "192.0.2.1");
 
-        let acme = visible(&TenantScope::for_tenant("acme"));
+        let acme = visible(&TenantScope::for_tenant(TenantName::new("acme")));
         assert_eq!(numbers(&acme), ["of acme"]);
         assert_eq!((acme[0].trunk.as_str(), acme[0].source.as_str()), ("", ""));
     }

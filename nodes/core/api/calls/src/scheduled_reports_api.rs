@@ -1,5 +1,6 @@
 //! Lists the delivery status of scheduled reports, and sends failed report e-mails again.
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use node::directory::RESEND_NEEDS_UPGRADE;
 use node_api::{
@@ -65,7 +66,6 @@ async fn deliveries(
         .read_local_directory(|directory| directory.report_deliveries().clone())
         .await;
     let deliveries = deliveries.ok_or_else(not_loaded_status)?;
-    let is_in_scope =
-        |mail: &&ReportMail| scope.record_name().is_none_or(|tenant| mail.tenant == tenant);
+    let is_in_scope = |mail: &&ReportMail| scope.includes(TenantName::new(&mail.tenant));
     Ok(deliveries.rows().filter(is_in_scope).cloned().collect())
 }

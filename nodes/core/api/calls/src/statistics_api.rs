@@ -89,7 +89,7 @@ impl AdminService {
         };
         let records = pack_chunk(&intervals.into_iter().map(to_record).collect::<Vec<_>>());
         let import = ImportStatistics { backup_ms: import_id, chunk, records, until_ms: now_ms };
-        let scope = TenantScope::for_tenant(tenant.display_name());
+        let scope = TenantScope::for_tenant(tenant);
         if let Some(row) = self.querier.tenants(&scope).await?.pop() {
             self.querier.submit(row.number, command::Kind::ImportStatistics(import)).await?;
         }
@@ -138,7 +138,7 @@ impl AdminService {
             "today".clone_into(&mut request.from);
         }
         let shards = &self.querier.shards;
-        let times = RequestTimes::new(shards, &tenant.name);
+        let times = RequestTimes::new(shards, tenant.tenant_name());
         times.resolve_period(&mut request).await?;
         let request = validate(request)?;
 

@@ -166,7 +166,7 @@ impl campaigns_server::Campaigns for CampaignsService {
         let (mut context, mut request) = CampaignRequest::open(self, request).await?;
         context.select(&request.name)?;
         let now_ms = now_us() / 1_000;
-        let times = RequestTimes::new(&self.querier.shards, &context.config.name);
+        let times = RequestTimes::new(&self.querier.shards, context.config.name.as_ref());
         request.due_at_ms = times.future("due_at", &request.due_at, request.due_at_ms).await?;
         if !request.due_at.is_empty() && request.due_at_ms < now_ms {
             return Err(Status::invalid_argument(

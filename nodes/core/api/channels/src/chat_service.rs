@@ -156,7 +156,7 @@ impl chat_server::Chat for ChatService {
     ) -> Result<Response<ChatAttachment>, Status> {
         let GetChatAttachmentRequest { visitor, number, index } = request.into_inner();
         let (inbox, claims) = self.chatting_visitor(visitor.as_ref())?;
-        let tenant = self.hubs.tenant(inbox.tenant.display_name()).await.map_err(for_visitor)?;
+        let tenant = self.hubs.tenant(inbox.tenant.as_ref()).await.map_err(for_visitor)?;
         let file = self.hubs.attachment_for_customer(&tenant, claims.conversation, number, index);
         Ok(Response::new(visitor_view::attachment(Box::pin(file).await.map_err(for_visitor)?)))
     }
@@ -218,7 +218,7 @@ impl ChatService {
         inbox: &ChatInbox,
         jwt: &str,
     ) -> Result<ChatTokenClaims, Status> {
-        let (owner, name) = (inbox.tenant.wire_name(), inbox.settings.identity_secret.as_str());
+        let (owner, name) = (inbox.tenant.as_ref(), inbox.settings.identity_secret.as_str());
         let no_secret = || {
             Status::unauthenticated(
                 "the identity cannot be verified; name a secret in the Inbox's \
@@ -228,13 +228,13 @@ impl ChatService {
         if name.is_empty() {
             return Err(no_secret());
         }
-        let key = (owner.to_owned(), name.to_owned());
-        let read = move |directory: &Directory| directory.secret(&key.0, &key.1);
+        let key = (owner.into_owned(), name.to_owned());
+        let read = move |directory: &Directory| directory.secret(key.0.as_ref(), &key.1);
         let access = self.querier.shards.queries().read_local_directory(read).await;
         let secret = self.secrets.secret(owner, name, access.ok_or_else(not_loaded_status)?).await;
         let claims = inbox.signed_visitor(jwt, &secret.ok_or_else(no_secret)?, now_us() / 1_000)?;
 
-        let tenant = self.hubs.tenant(inbox.tenant.display_name()).await.map_err(for_visitor)?;
+        let tenant = self.hubs.tenant(inbox.tenant.as_ref()).await.map_err(for_visitor)?;
         let latest = self.hubs.latest_conversation(&tenant, &inbox.name, &claims.address);
         let conversation = Box::pin(latest).await.map_err(for_visitor)?.unwrap_or(0);
         Ok(ChatTokenClaims { conversation, ..claims })
@@ -251,7 +251,7 @@ impl ChatService {
             Target::Existing(conversation) => (chat.name.as_str(), conversation, false),
             Target::New { inbox, is_separate } => (inbox, 0, is_separate),
         };
-        let tenant = self.hubs.tenant(chat.tenant.display_name()).await.map_err(for_visitor)?;
+        let tenant = self.hubs.tenant(chat.tenant.as_ref()).await.map_err(for_visitor)?;
         let new = NewMessage {
             conversation,
             starts_conversation,

@@ -225,9 +225,9 @@ impl ConversationsService {
     async fn client<T>(&self, request: &Request<T>) -> Result<Client, Status> {
         let user = request.extensions().get::<Arc<AuthenticatedUser>>();
         let name = user.map_or_else(|| rbac::requester_name(request, ""), |it| it.name.clone());
-        let tenant = TenantScope::wire_name_of(request)?;
+        let tenant = TenantScope::tenant_of(request)?;
         Ok(Client {
-            tenant: self.hubs.tenant(&tenant).await?,
+            tenant: self.hubs.tenant(tenant.as_ref()).await?,
             access: TenantAccessLevel::of(request),
             name,
             user: user.filter(|user| !user.is_api_token()).cloned(),
@@ -275,7 +275,7 @@ impl ConversationsService {
 
 impl Client {
     fn scope(&self) -> TenantScope {
-        TenantScope::for_tenant(&self.tenant.name)
+        TenantScope::for_tenant(self.tenant.name.as_ref())
     }
 }
 

@@ -6,6 +6,7 @@ mod twilio_signature;
 use std::sync::Arc;
 
 use api_types::{
+    TenantName,
     sms::{count_segments, normalise_number, placeholders, recipient_problem, render},
     worker_tasks::{WorkerTask, sms},
 };
@@ -178,10 +179,11 @@ impl sms_server::Sms for SmsService {
         let refused = || {
             Status::unauthenticated("the tenant, the provider, the key or the signature is wrong")
         };
-        let tenant = match self.tenant(TenantScope::for_tenant(&request.tenant)).await {
-            Err(status) if status.code() == Code::NotFound => return Err(refused()),
-            result => result?,
-        };
+        let tenant =
+            match self.tenant(TenantScope::for_tenant(TenantName::new(&request.tenant))).await {
+                Err(status) if status.code() == Code::NotFound => return Err(refused()),
+                result => result?,
+            };
         let provider = tenant.providers().into_iter().find(|it| it.name == request.provider);
         let provider = provider.ok_or_else(refused)?;
         let settings = provider.http.as_ref().and_then(|http| http.callback.clone());
@@ -211,7 +213,7 @@ impl sms_server::Sms for SmsService {
 impl SmsService {
     /// Returns the tenant in scope, or `main` if the client named none.
     async fn tenant(&self, scope: TenantScope) -> Result<SmsTenant, Status> {
-        let scope = TenantScope::for_tenant(scope.record_name().unwrap_or_default());
+        let scope = TenantScope::for_tenant(scope.tenant_or_default());
         let read = move |directory: &Directory| -> Result<_, Status> {
             let rows = scope.filter(directory.tenants().cloned().collect())?;
             Ok(rows.first().map(|row| SmsTenant::of(directory, row)))

@@ -48,9 +48,9 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone)]
 pub struct AuditOutcome(pub String);
 
-/// A response extension with the wire names of the tenants whose documents the outcome may name.
+/// A response extension with the tenants whose documents the outcome may name.
 #[derive(Debug, Clone)]
-pub struct ChangedTenants(pub BTreeSet<String>);
+pub struct ChangedTenants(pub BTreeSet<TenantName>);
 
 /// The tower layer that audits changes. It runs after authorization, so it does not record
 /// denied requests. `refusal_audit` records those for call recordings.
@@ -273,21 +273,21 @@ pub async fn write_record(
 }
 
 /// Splits a record's subject into its tenant, which is `main` if it names none, and the rest.
-pub fn split_subject(subject: &str) -> (&str, &str) {
-    match subject.strip_prefix("tenant ") {
-        Some(rest) => rest
-            .split_once([',', ':'])
-            .map_or(("", subject), |(tenant, rest)| (tenant, rest.trim_start())),
-        None => (TenantName::DEFAULT.display_name(), subject),
-    }
+/// A subject with an empty or unterminated name belongs to no tenant.
+pub fn split_subject(subject: &str) -> (Option<TenantName<&str>>, &str) {
+    let Some(rest) = subject.strip_prefix("tenant ") else {
+        return (Some(TenantName::DEFAULT), subject);
+    };
+    let Some((name, rest)) = rest.split_once([',', ':']) else { return (None, subject) };
+    ((!name.is_empty()).then(|| TenantName::new(name)), rest.trim_start())
 }
 
 /// Removes the tenant from a subject if the request has changed other tenants, which a client with a
 /// certificate can do. The named tenant's auditors must not read the others' document names.
 fn subject_of_outcome<'a>(subject: &'a str, changed: Option<&ChangedTenants>) -> &'a str {
     let (tenant, rest) = split_subject(subject);
-    let tenant = TenantName::new(tenant);
-    let has_others = changed.is_some_and(|all| all.0.iter().any(|it| it != tenant.wire_name()));
+    let tenant = tenant.unwrap_or_default();
+    let has_others = changed.is_some_and(|all| all.0.iter().any(|it| it.as_ref() != tenant));
     if has_others && !tenant.is_default() { rest } else { subject }
 }
 

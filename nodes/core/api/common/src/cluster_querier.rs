@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use api_types::TenantName;
 use futures::future::join_all;
 use node::{
     acd_proto_conversion, config_distributor,
@@ -54,9 +55,9 @@ impl ClusterQuerier {
     /// If the scope is a single tenant, this node's own replica is tried first. That saves a
     /// request to the leader of shard 0.
     async fn tenant_ids(&self, scope: &TenantScope) -> Result<Vec<TenantRow>, Status> {
-        if let Some(name) = scope.tenant().map(|name| name.display_name().to_owned()) {
+        if let Some(name) = scope.tenant().map(TenantName::into_owned) {
             let read = move |directory: &Directory| {
-                directory.tenants().find(|row| row.name == name).cloned()
+                directory.tenants().find(|row| row.tenant_name() == name.as_ref()).cloned()
             };
             if let Some(row) = self.shards.queries().read_local_directory(read).await.flatten() {
                 return Ok(vec![row]);
@@ -228,7 +229,7 @@ impl ClusterQuerier {
     /// agent's name takes precedence, and an unknown name is returned unchanged.
     pub async fn resolve_login_name(&self, scope: &TenantScope, name: String) -> String {
         let Some(documents) = self.shards.queries().document_store().await else { return name };
-        let tenant = scope.record_name().unwrap_or_default();
+        let tenant = scope.tenant_or_default().wire_name();
         if name.is_empty() || documents.find("Agent", tenant, &name).is_some() {
             return name;
         }

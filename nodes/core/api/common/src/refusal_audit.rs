@@ -113,8 +113,8 @@ impl RefusalAudit {
         let identity = caller.and_then(|caller| caller.identity.as_ref());
         let who = identity.map_or_else(|| "somebody".to_owned(), |it| it.name.clone());
         let tenant = headers.get(TENANT_HEADER).and_then(|name| name.to_str().ok());
-        let tenant = sanitise(TenantName::new(tenant.unwrap_or_default()).display_name());
-        let subject = attempt.subject(&tenant);
+        let tenant = TenantName::new(tenant.unwrap_or_default());
+        let subject = attempt.subject(tenant);
         let mut outcome = format!("refused: {}", cause.text());
 
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
@@ -193,7 +193,8 @@ impl Attempt {
         }
     }
 
-    fn subject(self, tenant: &str) -> String {
+    fn subject(self, tenant: TenantName<&str>) -> String {
+        let tenant = sanitise(tenant.display_name());
         let (id, action) = match self {
             Self::SearchRecordings => {
                 return format!("tenant {tenant}: search or export recordings");

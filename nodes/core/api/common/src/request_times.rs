@@ -3,6 +3,7 @@
 
 use std::mem;
 
+use api_types::TenantName;
 use config::TenantCalendar;
 use node::{directory::Directory, monotonic_clock::now_us, shard_router::ShardRouter};
 use proto::v1::{CountsRequest, ListCallsRequest, StatsRequest};
@@ -13,7 +14,7 @@ use crate::{grpc_errors::not_loaded_status, tenant_scope::TenantScope};
 /// Converts the times of one tenant's requests to Unix milliseconds.
 pub struct RequestTimes<'a> {
     shards: &'a ShardRouter,
-    tenant: &'a str,
+    tenant: TenantName<&'a str>,
 }
 
 /// A request with the fields `from`, `until`, `date`, `from_ms` and `until_ms`.
@@ -37,19 +38,20 @@ impl_has_period!(CountsRequest, ListCallsRequest, StatsRequest);
 
 impl<'a> RequestTimes<'a> {
     /// Reads times in the time zone of a tenant.
-    pub const fn new(shards: &'a ShardRouter, tenant: &'a str) -> Self {
+    pub const fn new(shards: &'a ShardRouter, tenant: TenantName<&'a str>) -> Self {
         Self { shards, tenant }
     }
 
     /// Uses the time zone of the scope's tenant, or that of `main` if the scope is all tenants.
     pub fn of(shards: &'a ShardRouter, scope: &'a TenantScope) -> Self {
-        Self::new(shards, scope.record_name().unwrap_or_default())
+        Self::new(shards, scope.tenant_or_default())
     }
 
     /// Returns the name of the tenant's time zone.
     pub async fn zone(&self) -> Result<String, Status> {
-        let tenant = self.tenant.to_owned();
-        let read = move |directory: &Directory| directory.document_store().zone_of(&tenant);
+        let tenant = self.tenant.into_owned();
+        let read =
+            move |directory: &Directory| directory.document_store().zone_of(tenant.wire_name());
         let zone = self.shards.queries().read_local_directory(read).await;
         let zone = zone.ok_or_else(not_loaded_status)?;
         Ok(if zone.is_empty() { "UTC".to_owned() } else { zone })

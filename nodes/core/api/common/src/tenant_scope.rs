@@ -34,18 +34,18 @@ impl TenantScope {
                 "the {TENANT_HEADER} header must contain a tenant name"
             ))
         })?;
-        Ok(if name.is_empty() { Self::CLUSTER } else { Self::for_tenant(name) })
+        Ok(if name.is_empty() { Self::CLUSTER } else { Self::for_tenant(TenantName::new(name)) })
     }
 
-    /// Returns the wire name of the one tenant that a request changes: the user's own, the one that
-    /// the request names, or else `main`.
-    pub fn wire_name_of<T>(request: &Request<T>) -> Result<String, Status> {
-        Ok(Self::of(request)?.tenant_or_default().wire_name().to_owned())
+    /// Returns the one tenant that a request changes: the user's own, the one that the request
+    /// names, or else `main`.
+    pub fn tenant_of<T>(request: &Request<T>) -> Result<TenantName, Status> {
+        Ok(Self::of(request)?.0.unwrap_or_default())
     }
 
     /// Returns the scope of one tenant.
-    pub fn for_tenant(tenant: &str) -> Self {
-        Self(Some(TenantName::new(tenant).into_owned()))
+    pub fn for_tenant(tenant: TenantName<&str>) -> Self {
+        Self(Some(tenant.into_owned()))
     }
 
     /// Returns the tenant, or `None` if the scope is all tenants.
@@ -58,9 +58,9 @@ impl TenantScope {
         self.tenant().unwrap_or_default()
     }
 
-    /// Returns the tenant's wire name, for comparing it with documents and records.
-    pub fn record_name(&self) -> Option<&str> {
-        self.tenant().map(|name| name.wire_name())
+    /// Returns whether a tenant is in scope.
+    pub fn includes(&self, tenant: TenantName<&str>) -> bool {
+        self.tenant().is_none_or(|own| own == tenant)
     }
 
     /// Names the tenant in the metadata of a request that is forwarded to another node.

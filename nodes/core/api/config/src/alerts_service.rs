@@ -5,6 +5,7 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::DocumentStore;
 use node::{
@@ -83,7 +84,7 @@ impl alerts_server::Alerts for AlertsService {
         }
         let tenant = self.tenant(TenantScope::of(&request)?).await?;
         let local = |GetAlertSettingsRequest { queue }| async move {
-            self.read_as_leader(&tenant, &queue).await.map(Response::new)
+            self.read_as_leader(tenant.as_ref(), &queue).await.map(Response::new)
         };
         let remote = |channel, request| async move {
             AlertsClient::new(channel).get_alert_settings(request).await
@@ -114,26 +115,26 @@ impl alerts_server::Alerts for AlertsService {
 }
 
 impl AlertsService {
-    /// Returns the wire name of the request's tenant, if it exists and the cluster supports alerts.
-    async fn tenant(&self, scope: TenantScope) -> Result<String, Status> {
+    /// Returns the request's tenant, if it exists and the cluster supports alerts.
+    async fn tenant(&self, scope: TenantScope) -> Result<TenantName, Status> {
         require_cluster_feature(&self.0.querier.shards, FEATURE).await?;
         self.0.querier.tenants(&scope).await?;
-        Ok(scope.record_name().unwrap_or_default().to_owned())
+        Ok(scope.tenant_or_default().into_owned())
     }
 
     async fn read_as_leader(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         queue: &str,
     ) -> Result<AlertSettingsReply, Status> {
         let documents =
             self.0.querier.shards.queries().read_directory_as_leader(documents_of).await;
         let documents = documents.map_err(|leader| forwarded_not_leader_status(&leader))?;
-        let tenant_wide = documents.centre_of(tenant).and_then(settings_in);
+        let tenant_wide = documents.centre_of(tenant.wire_name()).and_then(settings_in);
         let (settings, parent, channel) = if queue.is_empty() {
             (tenant_wide, None, Channel::Voice)
         } else {
-            let document = documents.find("Queue", tenant, queue);
+            let document = documents.find("Queue", tenant.wire_name(), queue);
             let document =
                 document.ok_or_else(|| not_found_status("queue", queue, "queue list"))?;
             let channel = match &document.kind {
@@ -158,14 +159,15 @@ impl AlertsService {
 
     async fn write_as_leader(
         &self,
-        tenant: String,
+        tenant: TenantName,
         SetAlertSettingsRequest { queue, settings, by }: SetAlertSettingsRequest,
     ) -> Result<AlertSettingsReply, Status> {
         // An unknown queue is reported as `NotFound` instead of as an invalid document.
-        self.read_as_leader(&tenant, &queue).await?;
+        self.read_as_leader(tenant.as_ref(), &queue).await?;
 
         let names = (tenant.clone(), queue.clone());
-        let plan = move |current: &CurrentConfig| plan(current, &names.0, &names.1, settings);
+        let plan =
+            move |current: &CurrentConfig| plan(current, names.0.as_ref(), &names.1, settings);
         let options = ConfigChangeOptions { by, ..ConfigChangeOptions::default() };
         let reply = self.0.change_as_leader(options, plan).await?;
         if let Some(error) = reply.errors.into_iter().next() {
@@ -173,25 +175,27 @@ impl AlertsService {
             let error = DocumentError { file: String::new(), line: 0, ..error };
             return Err(Status::invalid_argument(config::format_error(&error)));
         }
-        self.read_as_leader(&tenant, &queue).await
+        self.read_as_leader(tenant.as_ref(), &queue).await
     }
 }
 
 /// Plans the change as `cordctl apply` would, so that both accept the same settings.
 fn plan(
     current: &CurrentConfig,
-    tenant: &str,
+    tenant: TenantName<&str>,
     queue: &str,
     settings: Option<AlertSettings>,
 ) -> ConfigPlanResult {
     let new_centre = || {
         let centre = Centre { name: CENTRE_NAME.to_owned(), ..Centre::default() };
         let kind = Some(Kind::Centre(centre.into()));
-        Document { kind, tenant: tenant.to_owned(), ..Document::default() }
+        Document { kind, tenant: tenant.wire_name().to_owned(), ..Document::default() }
     };
     let mut document = match queue {
-        "" => current.documents.centre_of(tenant).cloned().unwrap_or_else(new_centre),
-        queue => current.documents.find("Queue", tenant, queue).cloned().unwrap_or_default(),
+        "" => current.documents.centre_of(tenant.wire_name()).cloned().unwrap_or_else(new_centre),
+        queue => {
+            current.documents.find("Queue", tenant.wire_name(), queue).cloned().unwrap_or_default()
+        }
     };
     match &mut document.kind {
         Some(Kind::Centre(centre)) => centre.alerts = settings,

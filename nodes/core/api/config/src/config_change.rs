@@ -8,6 +8,7 @@
 
 use std::{mem, sync::Arc, time::Duration};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::{
     ConfigChangePlan, ConfigKey, DocumentStore, PrunableDocuments, SecretReference,
@@ -268,7 +269,9 @@ impl ConfigManager {
         }
         let missing = move |directory: &Directory| {
             let warning = |used: &SecretReference| {
-                used.warning_for(directory.secret(&used.tenant, &used.name).value.as_deref())
+                used.warning_for(
+                    directory.secret(TenantName::new(&used.tenant), &used.name).value.as_deref(),
+                )
             };
             uses.iter().filter_map(warning).collect()
         };
@@ -404,7 +407,9 @@ pub(crate) fn with_audit_outcome(mut reply: Response<ApplyReply>) -> Response<Ap
         0 => format!("done: version {version}: {}", changed.join(", ")),
         count => format!("refused, errors: {count}"),
     };
-    let tenants = ChangedTenants(changes.iter().map(|change| change.tenant.clone()).collect());
+    let tenants = ChangedTenants(
+        changes.iter().map(|change| TenantName::new(&change.tenant).into_owned()).collect(),
+    );
     reply.extensions_mut().insert(AuditOutcome(outcome));
     reply.extensions_mut().insert(tenants);
     reply

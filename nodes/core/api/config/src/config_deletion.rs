@@ -29,7 +29,7 @@ impl ConfigManager {
         let params = request.get_mut();
         params.by = by;
         if params.tenant.is_empty() {
-            scope.record_name().unwrap_or_default().clone_into(&mut params.tenant);
+            scope.tenant_or_default().wire_name().clone_into(&mut params.tenant);
         }
         let local = |request| async {
             self.delete_as_leader(request, editor, None).await.map(Response::new)
@@ -52,22 +52,27 @@ impl ConfigManager {
         let kind = DocumentKind::from_name(&kind)
             .filter(|kind| kind.is_user_kind())
             .ok_or_else(|| Status::invalid_argument(format!("unknown document kind {kind:?}")))?;
+
         // Check that the user may access this tenant before planning the deletion, because its
         // error messages name the tenant's other configuration documents.
-        let is_main = kind.scope == DocumentScope::Cluster || TenantName::new(&tenant).is_default();
-        let tenant = if is_main { String::new() } else { tenant };
-        if !editor.author.may_access(&tenant) {
+        let tenant = match kind.scope == DocumentScope::Cluster {
+            true => TenantName::default(),
+            false => TenantName::new(&tenant).into_owned(),
+        };
+        if !editor.author.may_access(tenant.wire_name()) {
             return Err(Status::permission_denied(
                 "you can delete only the configuration documents of your own tenant",
             ));
         }
+
         let is_queue = kind.name == "Queue";
         if !move_to.is_empty() && (!is_queue || names.contains(&move_to)) {
             return Err(Status::invalid_argument(
                 "--move-to applies only when deleting queues, and must name a queue that is not being deleted",
             ));
         }
-        let key = |name: &String| ConfigKey::new(kind, &tenant, name.clone());
+
+        let key = |name: &String| ConfigKey::new(kind, tenant.wire_name(), name.clone());
         let queues = names.iter().filter(|_| is_queue).map(key).collect();
         let may_defer = move_to.is_empty();
         let options = ConfigChangeOptions {
@@ -83,7 +88,7 @@ impl ConfigManager {
             ..ConfigChangeOptions::default()
         };
         let plan = move |current: &CurrentConfig| {
-            config::plan_removal(&current.documents, kind, &tenant, &names)
+            config::plan_removal(&current.documents, kind, tenant.wire_name(), &names)
         };
         self.change_as_leader(options, plan).await
     }

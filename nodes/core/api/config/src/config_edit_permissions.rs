@@ -48,8 +48,8 @@ impl ConfigEditPermissions {
     }
 
     /// Returns the permissions of a tenant's SCIM client. The `scim` crate limits what it changes.
-    pub fn of_identity_provider(tenant: &str) -> Self {
-        Self { author: ConfigSubmitter::Tenant(tenant.to_owned()), ..Self::default() }
+    pub fn of_identity_provider(tenant: TenantName<&str>) -> Self {
+        Self { author: ConfigSubmitter::Tenant(tenant.wire_name().to_owned()), ..Self::default() }
     }
 
     /// Checks a planned configuration change against the user's permissions. Returns the plan, or

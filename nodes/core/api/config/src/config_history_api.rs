@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore};
 use node::{
@@ -116,11 +117,12 @@ impl ConfigManager {
 
     async fn version_filter(
         &self,
-        tenant: Option<String>,
+        tenant: Option<TenantName>,
         request: ListVersionsRequest,
     ) -> Result<VersionFilter, Status> {
         let read = move |directory: &Directory| {
-            let since_ms = tenant.as_ref().map_or(0, |name| directory.tenant_created_at_ms(name));
+            let since_ms =
+                tenant.as_ref().map_or(0, |name| directory.tenant_created_at_ms(name.as_ref()));
             VersionFilter { tenant, since_ms, request }
         };
         let filter = self.querier.shards.queries().read_directory_as_leader(read).await;
@@ -130,9 +132,11 @@ impl ConfigManager {
 
 /// Returns the tenant to which a client is limited. Certificates and the users of the default tenant
 /// manage the whole cluster.
-fn own_tenant<T>(request: &Request<T>) -> Option<String> {
+fn own_tenant<T>(request: &Request<T>) -> Option<TenantName> {
     match submitter_of(request) {
-        ConfigSubmitter::Tenant(tenant) if !tenant.is_empty() => Some(tenant),
+        ConfigSubmitter::Tenant(tenant) if !tenant.is_empty() => {
+            Some(TenantName::new(&tenant).into_owned())
+        }
         _ => None,
     }
 }

@@ -3,6 +3,7 @@
 //! The check is atomic with the change, because the directory rejects a change that was planned
 //! against an earlier configuration version.
 
+use api_types::TenantName;
 use config::{ConfigKey, DocumentStore};
 use node_api::grpc_errors::{not_found_status, with_error_code};
 use proto::{rest_metadata::PRECONDITION_FAILED, v1::Document};
@@ -12,8 +13,8 @@ use tonic::Status;
 #[derive(Debug, Clone)]
 pub struct ConfigPrecondition {
     pub(crate) key: ConfigKey,
-    /// The wire name of the client's tenant.
-    pub(crate) tenant: String,
+    /// The client's tenant.
+    pub(crate) tenant: TenantName,
     pub(crate) must_exist: bool,
     pub(crate) if_match: Vec<String>,
     pub(crate) if_none_match: Vec<String>,
@@ -23,7 +24,10 @@ impl ConfigPrecondition {
     /// Returns the document. Some names are unique in the whole cluster, and the document of another
     /// tenant counts as missing.
     pub(crate) fn find<'a>(&self, documents: &'a DocumentStore) -> Option<&'a Document> {
-        documents.get(&self.key).map(|it| &**it).filter(|document| document.tenant == self.tenant)
+        documents
+            .get(&self.key)
+            .map(|it| &**it)
+            .filter(|document| document.tenant == self.tenant.wire_name())
     }
 
     pub(crate) fn check(&self, documents: &DocumentStore) -> Result<(), Status> {

@@ -1,6 +1,7 @@
 //! The `DocumentChanges` gRPC service, which replaces, patches or deletes one configuration document
 //! under the conditions of `If-Match` and `If-None-Match`. It runs on the directory's leader.
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::{ConfigKey, ConfigSubmitter, DocumentKind};
 use node::{rbac::requester_name, shard_router::ELECTION_WAIT};
@@ -31,7 +32,7 @@ impl document_changes_server::DocumentChanges for DocumentChangesService {
         &self,
         mut request: Request<ChangeDocumentRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         let by = requester_name(&request, &request.get_ref().by);
         request.get_mut().by = by;
         let editor = ConfigEditPermissions::of(&mut request);
@@ -53,7 +54,7 @@ impl document_changes_server::DocumentChanges for DocumentChangesService {
 impl DocumentChangesService {
     async fn change_as_leader(
         &self,
-        tenant: String,
+        tenant: TenantName,
         editor: ConfigEditPermissions,
         request: ChangeDocumentRequest,
     ) -> Result<ApplyReply, Status> {
@@ -73,7 +74,7 @@ impl DocumentChangesService {
             .filter(|kind| kind.is_user_kind())
             .ok_or_else(|| Status::invalid_argument(format!("unknown document kind {kind:?}")))?;
         let target = ConfigPrecondition {
-            key: ConfigKey::new(document_kind, &tenant, name.clone()),
+            key: ConfigKey::new(document_kind, tenant.wire_name(), name.clone()),
             tenant: tenant.clone(),
             must_exist: !matches!(change, Some(Change::Replace(_))),
             if_match,
@@ -86,6 +87,7 @@ impl DocumentChangesService {
             Some(Change::Patch(text)) => (text, true),
             Some(Change::Delete(true)) => {
                 let names = vec![name];
+                let tenant = tenant.wire_name().to_owned();
                 let request = DeleteRequest { kind, names, dry_run, by, tenant, move_to, note };
                 return self.0.delete_as_leader(request, editor, precondition).await;
             }
@@ -131,7 +133,7 @@ fn plan_replacement(
     text: String,
 ) -> ConfigPlanResult {
     // As a user of the tenant, even a client with a certificate keeps the stored password.
-    let author = ConfigSubmitter::Tenant(target.tenant.clone());
+    let author = ConfigSubmitter::Tenant(target.tenant.wire_name().to_owned());
     let files = [SourceFile { name: "body".to_owned(), text }];
     let plan = config::check_as(&author, &current.documents, current.cluster_version, &files)?;
 

@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::DocumentStore;
 use node::{
@@ -57,7 +58,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         request: Request<GetFlowDraftRequest>,
     ) -> Result<Response<FlowDraftDetail>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         self.require_drafts().await?;
         let local = |request| self.get_as_leader(tenant, request);
         let remote = |channel, request| async move {
@@ -70,7 +71,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         request: Request<SaveFlowDraftRequest>,
     ) -> Result<Response<FlowDraftInfo>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         let saved_by = sanitise(&requester_name(&request, &request.get_ref().by));
         let SaveFlowDraftRequest { flow, documents, etag, .. } = request.into_inner();
         self.require_drafts().await?;
@@ -81,7 +82,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         let random = getrandom::u64()
             .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
         let draft = FlowDraft {
-            tenant,
+            tenant: tenant.wire_name().to_owned(),
             flow,
             title: summary.title,
             etag: format!("{random:016x}"),
@@ -103,7 +104,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         mut request: Request<PublishFlowDraftRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         let by = requester_name(&request, &request.get_ref().by);
         request.get_mut().by = by;
         let editor = ConfigEditPermissions::of(&mut request);
@@ -121,7 +122,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         request: Request<DiscardFlowDraftRequest>,
     ) -> Result<Response<DiscardFlowDraftReply>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         self.require_drafts().await?;
         let local = |request: DiscardFlowDraftRequest| async move {
             let draft = self.find(tenant, request.flow, &request.etag).await?;
@@ -155,13 +156,14 @@ impl FlowDraftsService {
     /// Returns a flow's draft, which must have this `etag` unless that is empty.
     async fn find(
         &self,
-        tenant: String,
+        tenant: TenantName,
         flow: String,
         etag: &str,
     ) -> Result<Arc<FlowDraft>, Status> {
         let missing = not_found_status("draft of the IVR flow", &flow, "flow draft list");
-        let read =
-            move |directory: &Directory| directory.flow_drafts().get(&tenant, &flow).cloned();
+        let read = move |directory: &Directory| {
+            directory.flow_drafts().get(tenant.as_ref(), &flow).cloned()
+        };
         match self.read(read).await? {
             Some(draft) if etag.is_empty() || draft.etag == etag => Ok(draft),
             None if etag.is_empty() => Err(missing),
@@ -171,7 +173,7 @@ impl FlowDraftsService {
 
     async fn get_as_leader(
         &self,
-        tenant: String,
+        tenant: TenantName,
         request: GetFlowDraftRequest,
     ) -> Result<Response<FlowDraftDetail>, Status> {
         let draft = self.find(tenant, request.flow, "").await?;
@@ -182,7 +184,7 @@ impl FlowDraftsService {
 
     async fn publish_as_leader(
         &self,
-        tenant: String,
+        tenant: TenantName,
         editor: ConfigEditPermissions,
         request: PublishFlowDraftRequest,
     ) -> Result<Response<ApplyReply>, Status> {
@@ -231,16 +233,17 @@ impl FlowDraftsService {
         if draft.audio_files.is_empty() {
             return Ok(());
         }
-        let foreign = self.0.foreign_voicemail_audio(&draft.tenant).await?;
+        let foreign = self.0.foreign_voicemail_audio(TenantName::new(&draft.tenant)).await?;
         if draft.audio_files.iter().any(|hash| foreign.contains(hash)) {
             return Err(Status::invalid_argument(
                 "a prompt's sound is not audio of this tenant; use a file that you have uploaded",
             ));
         }
 
-        let (tenant, flow) = (draft.tenant.clone(), draft.flow.clone());
+        let (tenant, flow) = (TenantName::new(&draft.tenant).into_owned(), draft.flow.clone());
         let read = move |directory: &Directory| -> Vec<String> {
-            let others = directory.flow_drafts().of_tenant(&tenant).filter(|it| it.flow != flow);
+            let others =
+                directory.flow_drafts().of_tenant(tenant.as_ref()).filter(|it| it.flow != flow);
             others.flat_map(|other| other.audio_files.iter().cloned()).collect()
         };
         let others = self.shards().queries().read_local_directory(read).await.unwrap_or_default();
@@ -260,7 +263,7 @@ impl FlowDraftsService {
 fn list(directory: &Directory, scope: &TenantScope) -> Result<FlowDraftList, Status> {
     let mut drafts = Vec::new();
     for row in scope.filter(directory.tenants().cloned().collect())? {
-        let own = directory.flow_drafts().of_tenant(row.tenant_name().wire_name());
+        let own = directory.flow_drafts().of_tenant(row.tenant_name());
         drafts.extend(own.map(|draft| info(draft, directory.document_store())));
     }
     Ok(FlowDraftList { drafts })

@@ -3,7 +3,10 @@
 
 use std::sync::Arc;
 
-use api_types::worker_tasks::{Budget, MatchSentences, SynthesizeSpeech, TaskRequest};
+use api_types::{
+    TenantName,
+    worker_tasks::{Budget, MatchSentences, SynthesizeSpeech, TaskRequest},
+};
 use config::{ConfigSubmitter, DocumentStore, limits::PROMPT_CHARS_MAX};
 use futures::future::join_all;
 use node::{
@@ -72,10 +75,13 @@ impl FlowsService {
     /// Matches sentences on a worker that has an embeddings service, or else by their phrases.
     async fn match_like_a_call(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         request: MatchSentencesRequest,
     ) -> Result<MatchSentencesResponse, Status> {
-        let task = MatchSentencesTask { tenant: tenant.to_owned(), request: Some(request.clone()) };
+        let task = MatchSentencesTask {
+            tenant: tenant.display_name().to_owned(),
+            request: Some(request.clone()),
+        };
         let (status, error) = match self.dispatcher.run(MatchSentences(Box::new(task))).await {
             Ok(response) => return Ok(response),
             Err(WorkerTaskError::NotConfigured(_)) => (MeaningStatus::NotConfigured, String::new()),
@@ -92,8 +98,7 @@ impl flows_server::Flows for FlowsService {
         request: Request<TestFlowRequest>,
     ) -> Result<Response<TestFlowReply>, Status> {
         let scope = TenantScope::of(&request)?;
-        let tenant = scope.record_name().unwrap_or_default().to_owned();
-        let share = scope.tenant_or_default().display_name().to_owned();
+        let tenant = scope.tenant_or_default();
         let request = request.into_inner();
         check_limits(&request)?;
         let read = |directory: &Directory| {
@@ -111,16 +116,18 @@ impl flows_server::Flows for FlowsService {
         );
         let mut matches = Matches::new();
         loop {
-            let (stored, tenant) = (Arc::clone(&stored), tenant.clone());
+            let stored = Arc::clone(&stored);
+            let owner = tenant.into_owned();
             let (request, known) = (request.clone(), matches.clone());
-            let simulation = move || simulate(&stored, cluster_version, &tenant, request, known);
+            let simulation =
+                move || simulate(&stored, cluster_version, owner.as_ref(), request, known);
             let (reply, pending) = self.run_limited(simulation).await??;
             if pending.is_empty() || !uses_meaning {
                 return Ok(Response::new(reply));
             }
             let mut tasks = Vec::new();
             for request in &pending {
-                tasks.push(self.match_like_a_call(&share, request.clone()));
+                tasks.push(self.match_like_a_call(tenant, request.clone()));
             }
             let responses = join_all(tasks).await;
             for (request, response) in pending.into_iter().zip(responses) {
@@ -133,10 +140,10 @@ impl flows_server::Flows for FlowsService {
         &self,
         request: Request<MatchSentencesRequest>,
     ) -> Result<Response<MatchSentencesResponse>, Status> {
-        let tenant = TenantScope::of(&request)?.tenant_or_default().display_name().to_owned();
+        let tenant = TenantScope::tenant_of(&request)?;
         let request = request.into_inner();
         check_sentences(&request).map_err(Status::invalid_argument)?;
-        self.match_like_a_call(&tenant, request).await.map(Response::new)
+        self.match_like_a_call(tenant.as_ref(), request).await.map(Response::new)
     }
 
     type PreviewSpeechStream = AudioChunkStream;
@@ -161,9 +168,9 @@ impl flows_server::Flows for FlowsService {
             .check(WorkerCapability::Tts, TaskPriority::Background)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
 
-        let tenant = scope.tenant_or_default().display_name();
+        let share = scope.tenant_or_default().display_name();
         let task = TaskRequest::from(SynthesizeSpeech(SpeechTask { text, language }));
-        let sound = self.dispatcher.run_for_audio(tenant, task.with_budget(Budget::Preview));
+        let sound = self.dispatcher.run_for_audio(share, task.with_budget(Budget::Preview));
         let sound = sound.await.map_err(|error| match error {
             WorkerTaskError::OverShare(_) => Status::resource_exhausted(error.to_string()),
             _ => Status::failed_precondition(error.to_string()),
@@ -230,11 +237,12 @@ fn check_sentences(request: &MatchSentencesRequest) -> Result<(), String> {
 fn simulate(
     stored: &DocumentStore,
     cluster_version: u32,
-    tenant: &str,
+    tenant: TenantName<&str>,
     request: TestFlowRequest,
     matches: Matches,
 ) -> Result<(TestFlowReply, Vec<MatchSentencesRequest>), Status> {
     let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from } = request;
+    let tenant = tenant.wire_name();
     let author = ConfigSubmitter::Tenant(tenant.to_owned());
     let plan = match config::check_as(&author, stored, cluster_version, &files) {
         Ok(plan) => plan,
@@ -242,6 +250,7 @@ fn simulate(
             return Ok((TestFlowReply { errors, ..TestFlowReply::default() }, Vec::new()));
         }
     };
+
     let mut store = stored.clone();
     for document in plan.upserts {
         store.put(&Arc::new(document));
@@ -250,6 +259,7 @@ fn simulate(
     let mut documents: Vec<_> = documents.into_iter().filter_map(|it| it.kind).collect();
     let number = add_test_number(&mut documents, &flow)
         .ok_or_else(|| Status::not_found("there is no IVR flow with this name"))?;
+
     let now_ms = now_us() / 1_000;
     let at = match at.as_str() {
         "" => now_ms,
@@ -261,6 +271,7 @@ fn simulate(
     let caller = if caller.is_empty() { "anonymous".to_owned() } else { caller };
     let forwarded_from =
         config::e164_number(&store, tenant, &forwarded_from).unwrap_or(forwarded_from);
+
     let call = IvrTestCall { number, caller, caller_normal, forwarded_from, at, matches };
     let mut walk = walk_flow(documents, call, inputs)
         .map_err(|rejection| Status::failed_precondition(rejection.to_string()))?;
@@ -341,7 +352,7 @@ mod tests {
         let plan = config::check(&DocumentStore::default(), acd::LATEST_VERSION, &file(STORED));
         let stored = plan.expect("the configuration is valid").upserts.into_iter().collect();
         check_limits(&request)?;
-        simulate(&stored, acd::LATEST_VERSION, tenant, request, Matches::new())
+        simulate(&stored, acd::LATEST_VERSION, TenantName::new(tenant), request, Matches::new())
             .map(|(reply, _)| reply)
     }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use api_types::TenantName;
 use config::{ConfigChangePlan, ConfigSubmitter};
 use node_api::tenant_scope::TenantScope;
 use proto::v1::{DocumentError, document::Kind};
@@ -31,7 +32,7 @@ impl ConfigManager {
         if recordings.is_empty() {
             return Ok(Vec::new());
         }
-        let foreign = self.foreign_voicemail_audio(tenant).await?;
+        let foreign = self.foreign_voicemail_audio(TenantName::new(tenant)).await?;
         let refused = recordings.into_iter().filter(|(_, hash)| foreign.contains(*hash));
         let errors = refused.map(|(prompt, _)| DocumentError {
             document: format!("Prompt {}", prompt.name),
@@ -46,10 +47,11 @@ impl ConfigManager {
     /// Returns the audio files of the voicemails of all tenants except this one.
     pub(crate) async fn foreign_voicemail_audio(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
     ) -> Result<BTreeSet<String>, Status> {
         let voicemails = self.querier.voicemails(&TenantScope::CLUSTER).await?;
-        let foreign = voicemails.into_iter().filter(|(_, voicemail)| voicemail.tenant != tenant);
+        let foreign =
+            voicemails.into_iter().filter(|(_, voicemail)| voicemail.tenant != tenant.wire_name());
         Ok(foreign.flat_map(|(_, voicemail)| voicemail.sounds).collect())
     }
 }

@@ -23,27 +23,27 @@ impl ConfigManager {
         &self,
         plan: &mut ConfigChangePlan,
     ) -> Result<Vec<DocumentError>, Status> {
-        let mut changed: BTreeMap<&str, Vec<&Prompt>> = BTreeMap::new();
+        let mut changed: BTreeMap<TenantName<&str>, Vec<&Prompt>> = BTreeMap::new();
         for document in &plan.upserts {
             if let Some(Kind::Prompt(prompt)) = &document.kind {
-                changed.entry(&document.tenant).or_default().push(prompt);
+                changed.entry(TenantName::new(&document.tenant)).or_default().push(prompt);
             }
         }
         let mut errors = Vec::new();
         for (tenant, prompts) in changed {
-            let tenant_key = tenant.to_owned();
+            let owner = tenant.into_owned();
             let rows = self
                 .querier
                 .shards
                 .queries()
-                .read_directory_as_leader(move |directory| directory.prompt_rows(&tenant_key))
+                .read_directory_as_leader(move |directory| directory.prompt_rows(owner.as_ref()))
                 .await;
             let rows = rows
                 .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
             let removed = plan
                 .removals
                 .iter()
-                .filter(|key| key.kind.name == "Prompt" && key.tenant == tenant);
+                .filter(|key| key.kind.name == "Prompt" && key.tenant == tenant.wire_name());
             let replaced: BTreeSet<&str> = removed
                 .map(|key| key.name.as_str())
                 .chain(prompts.iter().map(|prompt| prompt.name.as_str()))
@@ -64,7 +64,7 @@ impl ConfigManager {
                 .total_ms(rows.iter().map(|row: &PromptRow| row.sound.as_str()).collect())
                 .await;
             let problem = DocumentError {
-                document: format!("Tenant {}", TenantName::new(tenant).display_name()),
+                document: format!("Tenant {}", tenant.display_name()),
                 message: format!(
                     "would have {} minutes of prompt audio",
                     after_ms.div_ceil(60_000)

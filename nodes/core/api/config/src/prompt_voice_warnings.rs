@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
 use node::{
     directory::{DEFAULT_LANGUAGE, Directory},
     task_dispatcher::TtsLanguages,
@@ -13,7 +14,7 @@ use crate::config_manager::ConfigManager;
 impl ConfigManager {
     /// Returns the warnings for the new and changed prompts of a configuration change.
     pub(crate) async fn prompt_voice_warnings(&self, upserts: &[Document]) -> Vec<DocumentError> {
-        let tenants: BTreeSet<String> = prompts(upserts).map(|it| it.0.to_owned()).collect();
+        let tenants: BTreeSet<TenantName> = prompts(upserts).map(|it| it.0.into_owned()).collect();
         if tenants.is_empty() {
             return Vec::new();
         }
@@ -23,8 +24,8 @@ impl ConfigManager {
         }
 
         let read = move |directory: &Directory| {
-            let with_language = |tenant: String| {
-                let language = directory.tenant_language(&tenant);
+            let with_language = |tenant: TenantName| {
+                let language = directory.tenant_language(tenant.as_ref());
                 (tenant, language)
             };
             tenants.into_iter().map(with_language).collect::<BTreeMap<_, _>>()
@@ -39,17 +40,18 @@ impl ConfigManager {
 fn warnings(
     upserts: &[Document],
     voices: &TtsLanguages,
-    mut tenant_languages: BTreeMap<String, String>,
+    mut tenant_languages: BTreeMap<TenantName, String>,
 ) -> Vec<DocumentError> {
     for document in upserts {
         if let Some(Kind::Centre(centre)) = &document.kind {
-            tenant_languages.insert(document.tenant.clone(), centre.language.clone());
+            tenant_languages
+                .insert(TenantName::new(&document.tenant).into_owned(), centre.language.clone());
         }
     }
 
     let mut prompts_by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (tenant, prompt) in prompts(upserts) {
-        let tenant_language = tenant_languages.get(tenant).map_or("", String::as_str);
+        let tenant_language = tenant_languages.get(&tenant.into_owned()).map_or("", String::as_str);
         let texts = prompt.wordings.iter().filter(|wording| wording.sound.is_empty());
         let reasons: BTreeSet<String> = texts
             .filter_map(|wording| {
@@ -99,9 +101,9 @@ fn missing_voice(voices: &TtsLanguages, language: &str) -> Option<String> {
 }
 
 /// Returns each prompt with its tenant.
-fn prompts(documents: &[Document]) -> impl Iterator<Item = (&str, &Prompt)> {
+fn prompts(documents: &[Document]) -> impl Iterator<Item = (TenantName<&str>, &Prompt)> {
     documents.iter().filter_map(|document| match &document.kind {
-        Some(Kind::Prompt(prompt)) => Some((document.tenant.as_str(), prompt)),
+        Some(Kind::Prompt(prompt)) => Some((TenantName::new(&document.tenant), prompt)),
         _ => None,
     })
 }
@@ -128,7 +130,8 @@ mod tests {
     }
 
     fn lines(upserts: &[Document], voices: &TtsLanguages, tenant_language: &str) -> Vec<String> {
-        let stored = BTreeMap::from([("acme".to_owned(), tenant_language.to_owned())]);
+        let stored =
+            BTreeMap::from([(TenantName::new("acme").into_owned(), tenant_language.to_owned())]);
         warnings(upserts, voices, stored).iter().map(config::format_error).collect()
     }
 

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use api_types::TenantName;
 use config::ConfigKey;
 use futures::future::join_all;
 use node::{acd_proto_conversion, directory::Directory};
@@ -152,7 +153,7 @@ impl ConfigManager {
     ) -> Result<Vec<(u32, &'a str)>, Status> {
         let mut existing = Vec::new();
         for ConfigKey { tenant, name, .. } in queues {
-            let scope = TenantScope::for_tenant(tenant);
+            let scope = TenantScope::for_tenant(TenantName::new(tenant));
             let queue =
                 |name: &str| PeerQuery::Queue(GetQueueRequest { name: name.to_owned(), limit: 1 });
             if !options.move_to.is_empty()

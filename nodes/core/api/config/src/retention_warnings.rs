@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use api_types::worker_tasks::recordings;
+use api_types::{TenantName, worker_tasks::recordings};
 use config::ShortenedRetention;
 use futures::future::join_all;
 use node::{directory::Directory, monotonic_clock::now_us};
@@ -28,9 +28,9 @@ impl ConfigManager {
     }
 
     async fn retention_warning(&self, change: ShortenedRetention) -> Option<DocumentError> {
-        let (name, now_ms) = (change.tenant.clone(), now_us() / 1_000);
+        let (name, now_ms) = (TenantName::new(&change.tenant).into_owned(), now_us() / 1_000);
         let shards = self.querier.shards.clone();
-        let read = move |directory: &Directory| directory.recording_tenant(&name);
+        let read = move |directory: &Directory| directory.recording_tenant(name.as_ref());
         let Some(tenant) = shards.queries().read_local_directory(read).await else {
             return Some(change.warning(Err("this node is overloaded".to_owned()), now_ms));
         };

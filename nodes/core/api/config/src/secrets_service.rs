@@ -35,7 +35,7 @@ pub(crate) struct SecretsService {
 impl secrets_server::Secrets for SecretsService {
     async fn set(&self, request: Request<SetSecretRequest>) -> Result<Response<SecretSet>, Status> {
         let by = requester_name(&request, &request.get_ref().by);
-        let tenant = owner(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?.wire_name().to_owned();
         let SetSecretRequest { name, value, .. } = request.into_inner();
         let value =
             Some(value.ok_or_else(|| Status::invalid_argument("the secret's value is missing"))?);
@@ -48,7 +48,7 @@ impl secrets_server::Secrets for SecretsService {
         request: Request<RemoveSecretRequest>,
     ) -> Result<Response<SecretRemoved>, Status> {
         let by = requester_name(&request, &request.get_ref().by);
-        let tenant = owner(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?.wire_name().to_owned();
         let name = request.into_inner().name;
         self.change(SetSecret { name, value: None, by, tenant }).await?;
         Ok(Response::new(SecretRemoved {}))
@@ -84,11 +84,6 @@ impl SecretsService {
         let outcome = self.shards.propose(Kind::SetSecret(set), COMMIT_TIMEOUT).await?;
         outcome.map_err(|rejection| rejection_status(&rejection))
     }
-}
-
-/// Returns the tenant whose secret is changed: `main`, unless the request names another.
-fn owner<T>(request: &Request<T>) -> Result<String, Status> {
-    Ok(TenantScope::of(request)?.record_name().unwrap_or_default().to_owned())
 }
 
 fn list_secrets(directory: &Directory, scope: &TenantScope) -> SecretList {

@@ -63,12 +63,11 @@ impl Staffing for StaffingService {
         &self,
         request: Request<ListAssignmentsRequest>,
     ) -> Result<Response<AssignmentList>, Status> {
-        let (tenant, access) =
-            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::tenant_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.config.querier.shards;
         let local = |request: ListAssignmentsRequest| async move {
             let documents = self.documents().await?;
-            list_page(&documents, &tenant, &access, &request).map(Response::new)
+            list_page(&documents, tenant.as_ref(), &access, &request).map(Response::new)
         };
 
         // A leader of the previous release lacks this service. Later, only the leader is sure to
@@ -87,8 +86,7 @@ impl Staffing for StaffingService {
         mut request: Request<ChangeAssignmentsRequest>,
     ) -> Result<Response<ChangedAssignments>, Status> {
         request.get_mut().by = sanitise(&requester_name(&request, &request.get_ref().by));
-        let (tenant, access) =
-            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::tenant_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.config.querier.shards;
         require_cluster_feature(shards, STAFFING).await?;
 
@@ -98,10 +96,10 @@ impl Staffing for StaffingService {
                 access.require_staffing(&added.queue, request.minutes == 0)?;
             }
             let (agents, by) = (request.agents.clone(), request.by.clone());
-            let plan = move |documents: &DocumentStore, tenant: &str| {
-                config::plan_assignments(documents, tenant, &request, now_ms())
+            let plan = move |documents: &DocumentStore, tenant: TenantName<&str>| {
+                config::plan_assignments(documents, tenant.wire_name(), &request, now_ms())
             };
-            self.change_agents(&tenant, &agents, &by, plan).await
+            self.change_agents(tenant.as_ref(), &agents, &by, plan).await
         };
         let remote = |channel: Channel, request| async move {
             StaffingClient::new(channel).change_assignments(request).await
@@ -115,18 +113,17 @@ impl Staffing for StaffingService {
         mut request: Request<EndTemporaryAssignmentsRequest>,
     ) -> Result<Response<ChangedAssignments>, Status> {
         request.get_mut().by = requester_name(&request, &request.get_ref().by);
-        let (tenant, access) =
-            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::tenant_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.config.querier.shards;
         require_cluster_feature(shards, STAFFING).await?;
 
         let local = |request: EndTemporaryAssignmentsRequest| async move {
             request.agents.iter().try_for_each(|agent| access.require_agent(agent))?;
             let (agents, by) = (request.agents.clone(), request.by.clone());
-            let plan = move |documents: &DocumentStore, tenant: &str| {
-                config::plan_early_end(documents, tenant, &request)
+            let plan = move |documents: &DocumentStore, tenant: TenantName<&str>| {
+                config::plan_early_end(documents, tenant.wire_name(), &request)
             };
-            self.change_agents(&tenant, &agents, &by, plan).await
+            self.change_agents(tenant.as_ref(), &agents, &by, plan).await
         };
         let remote = |channel: Channel, request| async move {
             StaffingClient::new(channel).end_temporary_assignments(request).await
@@ -139,18 +136,19 @@ impl Staffing for StaffingService {
         &self,
         request: Request<GetStaffingOptionsRequest>,
     ) -> Result<Response<StaffingOptions>, Status> {
-        let (tenant, access) =
-            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::tenant_of(&request)?, TenantAccessLevel::of(&request));
         let can_change =
             require_cluster_feature(&self.config.querier.shards, STAFFING).await.is_ok();
         let documents = self.documents().await?;
         let titles = |kind: &str| -> Vec<(String, String)> {
-            let own = documents.of_kind_named(kind).filter(|document| document.tenant == tenant);
+            let own = documents
+                .of_kind_named(kind)
+                .filter(|document| document.tenant == tenant.wire_name());
             own.filter_map(|it| Some((DocumentKind::of(it)?.1.to_owned(), it.title.clone())))
                 .collect()
         };
         let queue = |(name, title): (String, String)| StaffingQueue {
-            required_skills: config::required_skills(&documents, &tenant, &name),
+            required_skills: config::required_skills(&documents, tenant.wire_name(), &name),
             may_add_temporarily: access.may_staff(&name, false),
             may_add_permanently: access.may_staff(&name, true),
             name,
@@ -200,15 +198,15 @@ impl StaffingService {
     async fn audit_expiry(&self, before: &DocumentStore, now: u64) {
         let Ok(after) = self.documents().await else { return };
         let remaining: BTreeSet<_> = after.assignments().expired(now).collect();
-        let mut ended: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut ended: BTreeMap<TenantName<&str>, Vec<&str>> = BTreeMap::new();
         for (tenant, agent) in before.assignments().expired(now) {
             if !remaining.contains(&(tenant, agent)) {
-                ended.entry(tenant).or_default().push(agent);
+                ended.entry(TenantName::new(tenant)).or_default().push(agent);
             }
         }
 
         for (tenant, agents) in ended {
-            let tenant = TenantName::new(tenant).display_name().to_owned();
+            let tenant = tenant.display_name();
             let line = AuditLine {
                 who: "cordboard".to_owned(),
                 role: "node".to_owned(),
@@ -229,17 +227,21 @@ impl StaffingService {
     /// Commits a change on this node, which must be the directory's leader.
     async fn change_agents(
         &self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         agents: &[String],
         by: &str,
-        plan: impl Fn(&DocumentStore, &str) -> ConfigPlanResult + Clone + Send + Sync + 'static,
+        plan: impl Fn(&DocumentStore, TenantName<&str>) -> ConfigPlanResult
+        + Clone
+        + Send
+        + Sync
+        + 'static,
     ) -> Result<Response<ChangedAssignments>, Status> {
         let mut retries = 0;
         let reply = loop {
             let (by, note) = (by.to_owned(), "changed queues or skills".to_owned());
             let options = ConfigChangeOptions { by, note, ..ConfigChangeOptions::default() };
-            let (plan, tenant) = (plan.clone(), tenant.to_owned());
-            let plan = move |current: &CurrentConfig| plan(&current.documents, &tenant);
+            let (plan, tenant) = (plan.clone(), tenant.into_owned());
+            let plan = move |current: &CurrentConfig| plan(&current.documents, tenant.as_ref());
             match Box::pin(self.config.change_as_leader(options, plan)).await {
                 Err(status) if status.code() == Code::Aborted && retries < RETRIES_MAX => {
                     retries += 1;
@@ -252,7 +254,8 @@ impl StaffingService {
         }
 
         let documents = self.documents().await?;
-        let changed = agents.iter().filter_map(|name| documents.find("Agent", tenant, name));
+        let changed =
+            agents.iter().filter_map(|name| documents.find("Agent", tenant.wire_name(), name));
         let agents = changed.filter_map(|agent| assignments_of(&documents, agent)).collect();
         Ok(Response::new(ChangedAssignments { agents }))
     }
@@ -276,7 +279,7 @@ fn outcome_naming(agents: &[&str]) -> String {
 
 fn list_page(
     documents: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     access: &TenantAccessLevel,
     request: &ListAssignmentsRequest,
 ) -> Result<AssignmentList, Status> {
@@ -292,13 +295,17 @@ fn list_page(
     };
 
     let Some(kind) = DocumentKind::from_name("Agent") else { return Ok(AssignmentList::default()) };
-    let after = ConfigKey::new(kind, tenant, position.unwrap_or_default().name);
+    let after = ConfigKey::new(kind, tenant.wire_name(), position.unwrap_or_default().name);
     let candidates: Box<dyn Iterator<Item = &Document>> = if request.agents.is_empty() {
         let later = documents.after(Some(&after)).take_while(|(key, _)| key.kind == kind);
-        Box::new(later.map(|(_, document)| &**document).filter(|it| it.tenant == tenant))
+        Box::new(
+            later.map(|(_, document)| &**document).filter(|it| it.tenant == tenant.wire_name()),
+        )
     } else {
         let names: BTreeSet<_> = request.agents.iter().filter(|it| **it > after.name).collect();
-        Box::new(names.into_iter().filter_map(|name| documents.find("Agent", tenant, name)))
+        Box::new(
+            names.into_iter().filter_map(|name| documents.find("Agent", tenant.wire_name(), name)),
+        )
     };
 
     let is_wanted = |candidate: &&Document| match &candidate.kind {

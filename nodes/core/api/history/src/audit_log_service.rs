@@ -45,11 +45,14 @@ impl audit_log_server::AuditLog for AuditLogService {
     ) -> Result<Response<AuditEntryList>, Status> {
         let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
         let (planner, filter) = (self.history.planner(scope, access).await?, request.into_inner());
-        let tenant = TenantName::new(&planner.tenant).wire_name().to_owned();
-        let name = tenant.clone();
+        let tenant = planner.tenant.clone();
         let read = move |directory: &Directory| {
             let documents = Arc::clone(directory.document_store());
-            (directory.cluster_version(), directory.tenant_created_at_ms(&name), documents)
+            (
+                directory.cluster_version(),
+                directory.tenant_created_at_ms(tenant.as_ref()),
+                documents,
+            )
         };
         let (cluster_version, created_at_ms, documents) =
             self.history.queries.read_local_directory(read).await.ok_or_else(not_loaded_status)?;
@@ -64,7 +67,8 @@ impl audit_log_server::AuditLog for AuditLogService {
         };
 
         for entry in &mut page.entries {
-            entry.user_title = documents.title("Agent", &tenant, &entry.user).to_owned();
+            entry.user_title =
+                documents.title("Agent", planner.tenant.wire_name(), &entry.user).to_owned();
             entry.subject = split_subject(&entry.subject).1.to_owned();
         }
         Ok(Response::new(AuditEntryList { next_page_token: page_tokens::next(LIST, next), ..page }))
@@ -97,7 +101,7 @@ fn plan(
     }
     let (from_ms, until_ms) = planner.period(&filter.from, &filter.until, &filter.date)?;
     Ok(HistoryQueryTask {
-        tenant: planner.tenant.clone(),
+        tenant: planner.tenant.display_name().to_owned(),
         from_ms: from_ms.max(created_at_ms),
         until_ms,
         page_size: list_page_size(filter.page_size),
@@ -119,7 +123,7 @@ fn search(
     let is_match = |record: &AuditLine| {
         let AuditLine { number, at_ms, who, method, subject, outcome, .. } = record;
         let contains = |field: &String| field.to_ascii_lowercase().contains(&text);
-        split_subject(subject).0 == task.tenant
+        split_subject(subject).0 == Some(TenantName::new(&task.tenant))
             && !answered.contains(number)
             && *at_ms >= task.from_ms
             && (task.until_ms == 0 || *at_ms < task.until_ms)

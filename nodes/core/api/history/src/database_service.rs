@@ -49,8 +49,9 @@ impl history_database_server::HistoryDatabase for DatabaseService {
             _ => Vec::new(),
         };
 
-        let tenant = scope.tenant().map(|name| name.display_name()).unwrap_or_default().to_owned();
-        self.querier.commit(directory_entry::Kind::ResumeDatabase(tenant)).await?;
+        // An empty selection resumes all tenants.
+        let selection = scope.tenant().map_or("", |name| name.display_name()).to_owned();
+        self.querier.commit(directory_entry::Kind::ResumeDatabase(selection)).await?;
         let resumed = heads.into_iter().filter_map(|head| head.suspension).collect();
         Ok(Response::new(ResumeDatabaseReply { resumed }))
     }

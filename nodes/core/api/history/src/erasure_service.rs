@@ -13,7 +13,10 @@ mod recording_report;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use api_types::erasure::{ERASED_CALLS_MAX, merge_calls};
+use api_types::{
+    TenantName,
+    erasure::{ERASED_CALLS_MAX, merge_calls},
+};
 use cluster_version::Feature;
 use futures::future::join_all;
 use node::{
@@ -149,7 +152,7 @@ impl ErasureService {
                 "the cluster has several tenants, and an erasure covers one; select it with --tenant",
             ));
         };
-        let (name, documents) = (tenant.tenant_name().wire_name(), Arc::new(directory.documents));
+        let (name, documents) = (tenant.tenant_name(), Arc::new(directory.documents));
 
         let mut numbers = Vec::new();
         let selection = if let Some(selection) = selection {
@@ -172,7 +175,7 @@ impl ErasureService {
 
         // The report of a tenant that has only calls does not mention conversations.
         let is_inbox = |it: &Document| matches!(it.kind, Some(document::Kind::Inbox(_)));
-        let has_inbox = documents.iter().any(|it| it.tenant == name && is_inbox(it));
+        let has_inbox = documents.iter().any(|it| it.tenant == name.wire_name() && is_inbox(it));
         let mut conversations = None;
         if Feature::Conversations.is_enabled(directory.rules) {
             let found = Conversations::search(self, name, selection).await;
@@ -186,7 +189,8 @@ impl ErasureService {
             numbers.extend(resolve(linked.clone(), name, &documents).await?);
         }
         if numbers.is_empty() {
-            let search = NumberSearch { tenant: name.to_owned(), ..NumberSearch::default() };
+            let search =
+                NumberSearch { tenant: name.wire_name().to_owned(), ..NumberSearch::default() };
             numbers.push(ResolvedNumber { search, documents: Vec::new(), warning: String::new() });
         }
 
@@ -331,11 +335,12 @@ impl ErasureService {
 /// Interprets a number by a tenant's dialling rules. Returns `None` if it is not a phone number.
 async fn resolve(
     number: String,
-    tenant: &str,
+    tenant: TenantName<&str>,
     documents: &Arc<Vec<Document>>,
 ) -> Result<Option<ResolvedNumber>, Status> {
-    let (tenant, documents) = (tenant.to_owned(), Arc::clone(documents));
-    let resolved = spawn_blocking(move || number_search::resolve(&number, tenant, &documents));
+    let (tenant, documents) = (tenant.into_owned(), Arc::clone(documents));
+    let resolved =
+        spawn_blocking(move || number_search::resolve(&number, tenant.as_ref(), &documents));
     resolved.await.map_err(|_| Status::unavailable("the node is stopping"))
 }
 

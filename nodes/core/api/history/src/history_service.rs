@@ -85,7 +85,8 @@ impl history_server::History for HistoryService {
             Status::not_found(format!(
                 "the history of the tenant {} has no call {} that you may see; a call appears a \
                  few seconds after it ends",
-                planner.tenant, request.call_id
+                planner.tenant.display_name(),
+                request.call_id
             ))
         })
     }
@@ -158,16 +159,16 @@ impl HistoryService {
         scope: TenantScope,
         access: TenantAccessLevel,
     ) -> Result<QueryPlanner, Status> {
-        let tenant = scope.tenant_or_default().display_name().to_owned();
+        let tenant = scope.tenant_or_default().into_owned();
         let read = move |directory: &Directory| {
-            if !directory.tenants().any(|row| row.name == tenant) {
-                return Err(not_found_status("tenant", &tenant, "tenant list"));
+            if !directory.tenants().any(|row| row.tenant_name() == tenant.as_ref()) {
+                return Err(not_found_status("tenant", tenant.display_name(), "tenant list"));
             }
             let documents = directory.document_store();
-            let zone = documents.zone_of(&tenant);
+            let zone = documents.zone_of(tenant.wire_name());
             Ok(QueryPlanner {
                 time_zone: if zone.is_empty() { "UTC".to_owned() } else { zone },
-                country: documents.country_of(&tenant),
+                country: documents.country_of(tenant.wire_name()),
                 tenant,
                 visibility: None,
                 now_ms: now_us() / 1_000,

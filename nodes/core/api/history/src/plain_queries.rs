@@ -6,7 +6,6 @@ mod released_tasks;
 use std::{mem, sync::Arc};
 
 use api_types::{
-    TenantName,
     queries::{Arguments, Check, Parameter, QUERIES, Query},
     worker_tasks::{WorkerTask as _, history},
 };
@@ -102,8 +101,7 @@ impl QueryHandler {
 
         for parameter in query.parameters.iter().filter(|it| it.check == Check::Queue) {
             let name = arguments.text(parameter.name);
-            if documents.find("Queue", TenantName::new(&planner.tenant).wire_name(), name).is_none()
-            {
+            if documents.find("Queue", planner.tenant.wire_name(), name).is_none() {
                 return Err(not_found_status("queue", name, "get queue"));
             }
         }

@@ -33,8 +33,7 @@ pub(crate) struct PlanningService {
 struct Requester {
     access: TenantAccessLevel,
     documents: Arc<DocumentStore>,
-    /// The tenant's name in documents, which is empty for `main`.
-    tenant: String,
+    tenant: TenantName,
     task: PlanningTask,
 }
 
@@ -50,14 +49,13 @@ impl PlanningService {
         let (version, documents) = directory.ok_or_else(not_loaded_status)?;
         require_feature(version, VersionedFeature("planning", Feature::Planning))?;
 
-        let tenant = TenantName::new(&settings.tenant).wire_name().to_owned();
         let task = PlanningTask {
-            tenant: settings.tenant,
+            tenant: settings.tenant.display_name().to_owned(),
             time_zone: settings.time_zone,
             now_ms: settings.now_ms,
             ..PlanningTask::default()
         };
-        Ok((Requester { access, documents, tenant, task }, request.into_inner()))
+        Ok((Requester { access, documents, tenant: settings.tenant, task }, request.into_inner()))
     }
 
     async fn run<T: WorkerTask<Context = PlanningTask>>(
@@ -73,7 +71,7 @@ impl PlanningService {
 impl Requester {
     /// Requires that the tenant has a document of a kind, such as `Queue`.
     fn require_document(&self, kind: &str, name: &str) -> Result<(), Status> {
-        let found = self.documents.find(kind, &self.tenant, name);
+        let found = self.documents.find(kind, self.tenant.wire_name(), name);
         found.map(drop).ok_or_else(|| {
             let noun = kind.to_lowercase();
             not_found_status(&noun, name, &format!("get {noun}"))

@@ -174,12 +174,11 @@ impl quality_server::Quality for QualityService {
 impl QualityService {
     async fn planner(&self, requester: Requester) -> Result<TaskPlanner, Status> {
         let Requester { scope, access, name, is_admin } = requester;
-        let document_tenant = scope.record_name().unwrap_or_default().to_owned();
         let mut history = self.history.planner(scope, access).await?;
         let read = self.history.queries.read_local_directory(|it| Arc::clone(it.document_store()));
         let documents = read.await.ok_or_else(not_loaded_status)?;
         let user = QualityUser { name, visibility: history.visibility.take(), is_admin };
-        Ok(TaskPlanner { history, documents, document_tenant, user })
+        Ok(TaskPlanner { history, documents, user })
     }
 
     async fn change(
@@ -201,7 +200,7 @@ impl QualityService {
         operation: T,
     ) -> Result<T::Output, Status> {
         let task = operation.with_context(QualityTask {
-            tenant: planner.history.tenant.clone(),
+            tenant: planner.history.tenant.display_name().to_owned(),
             now_ms: planner.history.now_ms,
             user: Some(planner.user.clone()),
             operation: None,

@@ -10,9 +10,15 @@ mod links;
 mod reindex;
 mod search;
 
-use api_types::worker_tasks::{WorkerTask, recordings};
+use api_types::{
+    TenantName,
+    worker_tasks::{WorkerTask, recordings},
+};
 use auth::Authenticator;
-use node::{directory::RecordingTenant, task_dispatcher::WorkerTaskError};
+use node::{
+    directory::{Directory, RecordingTenant},
+    task_dispatcher::WorkerTaskError,
+};
 use node_api::{
     access_control::TenantAccessLevel,
     grpc_errors::{database_status, not_found_status, not_loaded_status},
@@ -134,7 +140,9 @@ impl recordings_server::Recordings for RecordingsService {
         let CallRecording { size_bytes, sha256, format, duration_ms, .. } = recording;
         let mut data = Vec::new();
         if length > 0 && offset < size_bytes {
-            self.playbacks.record(&request, playback(&request, &access.tenant.name)).await?;
+            self.playbacks
+                .record(&request, playback(&request, access.tenant.name.as_ref()))
+                .await?;
             let range = RecordingRange { id, offset, length, sha256: sha256.clone(), converted };
             data = self.run(&access, recordings::Read(range)).await?;
         }
@@ -263,13 +271,15 @@ impl RecordingsService {
     }
 
     async fn access<T>(&self, request: &Request<T>) -> Result<RecordingAccess, Status> {
-        let name = tenant_name(&TenantScope::of(request)?);
+        let name = TenantScope::tenant_of(request)?;
         let visibility =
             history_service::visibility(&self.history.queries, &TenantAccessLevel::of(request))
                 .await;
-        let read = self.tasks.shards.queries().read_local_directory(move |directory| {
-            directory.recording_tenant(&name).ok_or_else(|| no_such_tenant(&name))
-        });
+        let read = self
+            .tasks
+            .shards
+            .queries()
+            .read_local_directory(move |directory| find_tenant(directory, name.as_ref()));
         let tenant = read.await.ok_or_else(not_loaded_status)??;
         Ok(RecordingAccess { tenant, visibility })
     }
@@ -313,19 +323,19 @@ impl RecordingAccess {
             Status::not_found(format!(
                 "the tenant {} has no recording {id:016x} that you may access; `cordctl recording \
                  list` shows the IDs",
-                self.tenant.name
+                self.tenant.name.display_name()
             ))
         })
     }
 }
 
-/// Returns the name of the one tenant that a request covers.
-pub(crate) fn tenant_name(scope: &TenantScope) -> String {
-    scope.tenant_or_default().display_name().to_owned()
-}
-
-pub(crate) fn no_such_tenant(name: &str) -> Status {
-    not_found_status("tenant", name, "tenant list")
+/// Returns a tenant with its recording keys, or an error if it does not exist.
+pub(crate) fn find_tenant(
+    directory: &Directory,
+    name: TenantName<&str>,
+) -> Result<RecordingTenant, Status> {
+    let found = directory.recording_tenant(name);
+    found.ok_or_else(|| not_found_status("tenant", name.display_name(), "tenant list"))
 }
 
 fn check_playable(recording: &CallRecording, expected_sha256: &str) -> Result<(), Status> {
@@ -355,7 +365,8 @@ pub(crate) fn worker_status(error: WorkerTaskError) -> Status {
 }
 
 /// Describes a playback or a download for the audit log. Every download gets its own record.
-fn playback(request: &Request<GetRecordingAudioRequest>, tenant: &str) -> AuditedRead {
+fn playback(request: &Request<GetRecordingAudioRequest>, tenant: TenantName<&str>) -> AuditedRead {
+    let tenant = tenant.display_name();
     let &GetRecordingAudioRequest { id, starts_download, .. } = request.get_ref();
     let action = if starts_download { "download" } else { "play" };
     let link = links::link_of(request).map(|link| format!(" with link {:016x}", link.id));

@@ -2,6 +2,7 @@
 //! the legal holds on customers, agents and periods.
 
 use api_types::{
+    TenantName,
     erasure::PersonNumber,
     number_spellings,
     worker_tasks::{WorkerTask, recordings},
@@ -29,7 +30,7 @@ use crate::{
         HistoryService,
         query_planning::{QueryPlanner, check_texts},
     },
-    recordings_service::{no_such_tenant, tenant_name, worker_status},
+    recordings_service::{find_tenant, worker_status},
 };
 
 /// Maximum length of the reason for a legal hold in characters.
@@ -51,7 +52,7 @@ impl retention_server::Retention for RetentionService {
         &self,
         request: Request<GetRecordingRetentionRequest>,
     ) -> Result<Response<RecordingRetention>, Status> {
-        let name = tenant_name(&scope_of(&request)?);
+        let name = scope_of(&request)?.tenant_or_default().into_owned();
         let local = |_| async { self.retention(name).await.map(Response::new) };
         let remote = |channel, request| async move {
             RetentionClient::new(channel).get_recording_retention(request).await
@@ -91,7 +92,7 @@ impl retention_server::Retention for RetentionService {
         let hold = released.ok_or_else(|| {
             Status::not_found(format!(
                 "the tenant {} has no legal hold {id:016x}; `cordctl legal-hold list` shows the IDs",
-                tenant_name(&scope)
+                scope.tenant_or_default().display_name()
             ))
         })?;
         let outcome = format!("released {}", describe(&hold));
@@ -110,24 +111,27 @@ impl RetentionService {
         scope: &TenantScope,
         operation: T,
     ) -> Result<T::Output, Status> {
-        let name = tenant_name(scope);
-        let read = self.tasks.shards.queries().read_local_directory(move |directory| {
-            directory.recording_tenant(&name).ok_or_else(|| no_such_tenant(&name))
-        });
+        let name = scope.tenant_or_default().into_owned();
+        let read = self
+            .tasks
+            .shards
+            .queries()
+            .read_local_directory(move |directory| find_tenant(directory, name.as_ref()));
         let tenant = read.await.ok_or_else(not_loaded_status)??;
         self.tasks.run_for(&tenant, None, operation).await.map_err(worker_status)
     }
 
     /// Describes a tenant's retention. This node must lead the directory.
-    async fn retention(&self, name: String) -> Result<RecordingRetention, Status> {
+    async fn retention(&self, name: TenantName) -> Result<RecordingRetention, Status> {
         let now_ms = now_us() / 1_000;
         let read = move |directory: &Directory| {
-            let tenant = directory.recording_tenant(&name).ok_or_else(|| no_such_tenant(&name))?;
+            let name = name.as_ref();
+            let tenant = find_tenant(directory, name)?;
             let documents = directory.document_store();
-            let current = directory.retention_policy(&name, now_ms);
-            let configured = config::retention_policy(documents, &name);
-            let rules = rules(&current, &configured, &directory.retention_changes(&name, now_ms));
-            let grace_days = config::retention_grace_days(documents, &name);
+            let current = directory.retention_policy(name, now_ms);
+            let configured = config::retention_policy(documents, name.wire_name());
+            let rules = rules(&current, &configured, &directory.retention_changes(name, now_ms));
+            let grace_days = config::retention_grace_days(documents, name.wire_name());
             let retention = RecordingRetention { rules, grace_days, impact: None };
             Ok::<_, Status>((tenant, current, configured, retention))
         };

@@ -55,7 +55,10 @@ impl transcripts_server::Transcripts for TranscriptsService {
 
         let (page, next) = self.history.run(plan).await?;
         let found = page.transcripts.len();
-        let subject = format!("tenant {}: search, {found} transcripts found", planner.tenant());
+        let subject = format!(
+            "tenant {}: search, {found} transcripts found",
+            planner.tenant().display_name()
+        );
         self.audit(&request, "SearchTranscripts", subject).await?;
         let next_page_token = page_tokens::next(LIST, next);
         Ok(Response::new(SearchTranscriptsResponse { next_page_token, ..page }))
@@ -82,10 +85,11 @@ impl transcripts_server::Transcripts for TranscriptsService {
             Status::not_found(format!(
                 "the tenant {} has no transcript of a recording {id:016x} that you may access; a \
                  recording is transcribed after its call, if a worker has a speech-to-text engine",
-                planner.tenant()
+                planner.tenant().display_name()
             ))
         })?;
-        let subject = format!("tenant {}, recording {id:016x}: read", planner.tenant());
+        let subject =
+            format!("tenant {}, recording {id:016x}: read", planner.tenant().display_name());
         self.audit(&request, "GetRecordingTranscript", subject).await?;
         Ok(Response::new(transcript))
     }
@@ -101,7 +105,7 @@ impl transcripts_server::Transcripts for TranscriptsService {
         let querier = ClusterQuerier { shards: self.shards.clone() };
         let (tenant, voicemail) = querier.voicemail(&scope, id).await?;
         TenantAccessLevel::of(&request).require_voicemail(&voicemail)?;
-        let scope = TenantScope::for_tenant(&tenant.name);
+        let scope = TenantScope::for_tenant(tenant.tenant_name());
         let planner = self.planner_for(scope, TenantAccessLevel::All).await?;
         let query = transcripts::Voicemail(GetVoicemailTranscriptRequest { id });
         let transcript = self.history.run(Ok(query.with_context(planner.context()))).await?;
@@ -134,8 +138,9 @@ impl TranscriptsService {
     ) -> Result<TaskPlanner, Status> {
         let history = self.history.planner(scope, access).await?;
         let tenant = history.tenant.clone();
-        let read = (self.history.queries)
-            .read_local_directory(move |directory| directory.document_store().language_of(&tenant));
+        let read = (self.history.queries).read_local_directory(move |directory| {
+            directory.document_store().language_of(tenant.wire_name())
+        });
         let language = read.await.filter(|language| !language.is_empty());
         Ok(TaskPlanner { history, language: language.unwrap_or_else(|| DEFAULT_LANGUAGE.into()) })
     }

@@ -5,6 +5,7 @@ mod secrets;
 use std::collections::BTreeMap;
 
 use api_types::{
+    TenantName,
     token_scopes::Scope,
     worker_tasks::{WorkerTask, webhooks},
 };
@@ -52,6 +53,7 @@ impl webhooks_server::Webhooks for WebhooksService {
             .into_iter()
             .map(|it| ((it.tenant.clone(), it.name.clone(), it.created_ms), it))
             .collect();
+
         let mut webhooks = Vec::new();
         for (webhook, access) in configured {
             let (tenant, name) = (&webhook.subscription.tenant, &webhook.subscription.name);
@@ -61,7 +63,13 @@ impl webhooks_server::Webhooks for WebhooksService {
                 stored.remove(&(tenant.clone(), name.clone(), created_ms)).unwrap_or_else(|| {
                     WebhookStatus { state: WebhookState::Active.into(), ..WebhookStatus::default() }
                 });
-            let secret = self.tasks.contexts.secret(tenant, &webhook.document.secret, access).await;
+
+            let secret = self.tasks.contexts.secret(
+                TenantName::new(tenant),
+                &webhook.document.secret,
+                access,
+            );
+            let secret = secret.await;
             if let Some(error) = secret_error(&webhook, secret.as_deref()) {
                 (status.state, status.error) = (WebhookState::Misconfigured.into(), error);
             }
@@ -103,7 +111,8 @@ impl webhooks_server::Webhooks for WebhooksService {
         let webhook = self.find(&request, &request.get_ref().name).await?;
         require_event_scopes(&request, &webhook)?;
         let mut request = request.into_inner();
-        let times = RequestTimes::new(&self.tasks.shards, &webhook.subscription.tenant);
+        let times =
+            RequestTimes::new(&self.tasks.shards, TenantName::new(&webhook.subscription.tenant));
         request.from_ms = times.past("from", &request.from, request.from_ms).await?;
         let has_id = !request.id.is_empty();
         if has_id == (request.failed || request.from_ms > 0) {
@@ -172,7 +181,11 @@ impl webhooks_server::Webhooks for WebhooksService {
         let result = self.run(&webhook, webhooks::Test(endpoint)).await?;
 
         let subscription = &webhook.subscription;
-        self.tasks.record_attempt(&subscription.tenant, &subscription.name, &result.error);
+        self.tasks.record_attempt(
+            TenantName::new(&subscription.tenant),
+            &subscription.name,
+            &result.error,
+        );
         Ok(Response::new(result))
     }
 
@@ -218,11 +231,13 @@ impl WebhooksService {
         let scope = TenantScope::of(request)?;
         let read = move |directory: &Directory| -> Result<_, Status> {
             scope.filter(directory.tenants().cloned().collect())?;
-            let mut webhooks = directory.webhooks(scope.record_name());
+            let mut webhooks = directory.webhooks(scope.tenant());
             webhooks.retain(|it| name.as_ref().is_none_or(|name| it.subscription.name == *name));
             let with_secret = |webhook: ConfiguredWebhook| {
-                let secret =
-                    directory.secret(&webhook.subscription.tenant, &webhook.document.secret);
+                let secret = directory.secret(
+                    TenantName::new(&webhook.subscription.tenant),
+                    &webhook.document.secret,
+                );
                 (webhook, secret)
             };
             Ok(webhooks.into_iter().map(with_secret).collect())

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use api_types::TenantName;
 use auth::AuthenticatedUser;
 use cluster_version::Feature;
 use config::limits::is_name;
@@ -134,10 +135,9 @@ impl PreferencesService {
     async fn read<T: Send + 'static>(
         &self,
         user: Arc<AuthenticatedUser>,
-        read: fn(&Directory, &str, &str) -> T,
+        read: fn(&Directory, TenantName<&str>, &str) -> T,
     ) -> Result<Response<T>, Status> {
-        let read =
-            move |directory: &Directory| read(directory, user.tenant.wire_name(), &user.name);
+        let read = move |directory: &Directory| read(directory, user.tenant.as_ref(), &user.name);
         let reply = self.shards.queries().read_directory_as_leader(read).await;
         reply.map(Response::new).map_err(|leader| forwarded_not_leader_status(&leader))
     }

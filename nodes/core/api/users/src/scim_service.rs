@@ -70,7 +70,7 @@ impl ScimService {
         let shards = &self.config.querier.shards;
         // A leader of the previous release would not know the service.
         require_cluster_feature(shards, FEATURE).await?;
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         let by = requester_name(&request, &request.get_ref().by);
         request.get_mut().by = by;
 
@@ -93,27 +93,31 @@ impl ScimService {
         shards.run_at_directory_leader(request, ELECTION_WAIT, local, remote).await
     }
 
-    async fn read(&self, tenant: String, request: ScimRequest) -> Result<ScimResponse, Status> {
+    async fn read(&self, tenant: TenantName, request: ScimRequest) -> Result<ScimResponse, Status> {
         let permit = Arc::clone(&self.reads).acquire_owned().await;
         let documents = |directory: &Directory| Arc::clone(directory.document_store());
         let store = self.config.querier.shards.queries().read_directory_as_leader(documents).await;
         let store = store
             .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
         let work = tokio::task::spawn_blocking(move || {
-            let (response, _) = respond(&store, &tenant, &request, 0);
+            let (response, _) = respond(&store, tenant.as_ref(), &request, 0);
             drop(permit);
             response
         });
         work.await.map_err(|_| unexpected_failure())
     }
 
-    async fn write(&self, tenant: String, request: ScimRequest) -> Result<ScimResponse, Status> {
+    async fn write(
+        &self,
+        tenant: TenantName,
+        request: ScimRequest,
+    ) -> Result<ScimResponse, Status> {
         let mut random = [0; 16];
         getrandom::fill(&mut random)
             .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
         let options = ConfigChangeOptions {
             by: request.by.clone(),
-            editor: ConfigEditPermissions::of_identity_provider(&tenant),
+            editor: ConfigEditPermissions::of_identity_provider(tenant.as_ref()),
             is_provisioning: true,
             ..ConfigChangeOptions::default()
         };
@@ -121,7 +125,7 @@ impl ScimService {
         let (sender, response) = oneshot::channel();
         let plan = move |current: &CurrentConfig| {
             let random = u128::from_be_bytes(random);
-            let (response, plan) = respond(&current.documents, &tenant, &request, random);
+            let (response, plan) = respond(&current.documents, tenant.as_ref(), &request, random);
             drop(sender.send(response));
             Ok(plan)
         };
@@ -135,16 +139,19 @@ impl ScimService {
 
 fn respond(
     store: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     request: &ScimRequest,
     random: u128,
 ) -> (ScimResponse, ConfigChangePlan) {
     // A client with a certificate can name any tenant.
-    if !TenantName::new(tenant).is_default() && store.find("Tenant", "", tenant).is_none() {
+    if !tenant.is_default() && store.find("Tenant", "", tenant.display_name()).is_none() {
         let response = scim::error_response(404, "there is no such tenant");
         return (response, ConfigChangePlan::default());
     }
-    scim::respond(scim::Environment { store, tenant, now_ms: now_ms(), random }, request)
+    scim::respond(
+        scim::Environment { store, tenant: tenant.wire_name(), now_ms: now_ms(), random },
+        request,
+    )
 }
 
 fn unexpected_failure() -> Status {

@@ -56,12 +56,12 @@ impl tokens_server::Tokens for TokensService {
         &self,
         mut request: Request<CreateTokenRequest>,
     ) -> Result<Response<CreatedToken>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         if let Some(created) = idempotent_attempt::saved_result()? {
             return Ok(Response::new(created));
         }
         let wanted = request.get_mut();
-        let times = RequestTimes::new(&self.shards, &tenant);
+        let times = RequestTimes::new(&self.shards, tenant.as_ref());
         wanted.expires_at_ms =
             times.future("expires_at", &wanted.expires_at, wanted.expires_at_ms).await?;
 
@@ -75,7 +75,7 @@ impl tokens_server::Tokens for TokensService {
         }
         let (value, sha256) = generate_api_token()?;
         let token = ApiToken {
-            tenant,
+            tenant: tenant.wire_name().to_owned(),
             sha256,
             created_by: sanitise(&requester_name(&request, &request.get_ref().by)),
             ..settings
@@ -87,7 +87,7 @@ impl tokens_server::Tokens for TokensService {
             .await?
             .map_err(|rejection| rejection_status(&rejection))?;
         // The client may use the token on any node with its next request.
-        self.await_all_nodes(&info.tenant, &info.name, true).await;
+        self.await_all_nodes(tenant.as_ref(), &info.name, true).await;
         Ok(Response::new(created))
     }
 
@@ -120,10 +120,10 @@ impl tokens_server::Tokens for TokensService {
         &self,
         request: Request<RevokeTokenRequest>,
     ) -> Result<Response<RevokedToken>, Status> {
-        let tenant = TenantScope::wire_name_of(&request)?;
+        let tenant = TenantScope::tenant_of(&request)?;
         let name = request.into_inner().name;
         validate_name(&name)?;
-        let revoke = RevokeApiToken { tenant: tenant.clone(), name: name.clone() };
+        let revoke = RevokeApiToken { tenant: tenant.wire_name().to_owned(), name: name.clone() };
         self.commit(Kind::RevokeApiToken(revoke)).await?.map_err(|rejection| {
             if rejection.code() == RejectionCode::Invalid {
                 not_found_status("API token", &name, "token list")
@@ -131,7 +131,7 @@ impl tokens_server::Tokens for TokensService {
                 rejection_status(&rejection)
             }
         })?;
-        let unconfirmed_nodes = self.await_all_nodes(&tenant, &name, false).await;
+        let unconfirmed_nodes = self.await_all_nodes(tenant.as_ref(), &name, false).await;
         Ok(Response::new(RevokedToken { unconfirmed_nodes }))
     }
 
@@ -162,10 +162,16 @@ impl TokensService {
 
     /// Waits until every node has applied the creation or revocation of a token, because each node
     /// authenticates against its own replica. Returns the nodes that did not confirm in time.
-    async fn await_all_nodes(&self, tenant: &str, name: &str, exists: bool) -> Vec<String> {
+    async fn await_all_nodes(
+        &self,
+        tenant: TenantName<&str>,
+        name: &str,
+        exists: bool,
+    ) -> Vec<String> {
         let replies = self.shards.members().all().into_iter().map(|(_, member)| {
             let mut client = TokensClient::new(self.shards.channels().channel(&member.endpoint));
-            let request = AwaitTokenRequest { tenant: tenant.into(), name: name.into(), exists };
+            let request =
+                AwaitTokenRequest { tenant: tenant.wire_name().into(), name: name.into(), exists };
             async move {
                 let reply = call_with_timeout(APPLY_TIMEOUT, client.await_token(request)).await;
                 reply.is_err().then_some(member.id)

@@ -7,6 +7,7 @@ mod password_resets;
 
 use std::sync::Arc;
 
+use api_types::TenantName;
 use auth::{AuthenticatedUser, Authenticator};
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind, DocumentStore};
@@ -158,7 +159,7 @@ impl UsersService {
             DocumentKind::from_name("Agent").map(|kind| ConfigKey::new(kind, "", name.clone()));
         let plan = move |current: &CurrentConfig| {
             let user = key.and_then(|key| current.documents.get(&key));
-            let user = user.filter(|user| scope.record_name().is_none_or(|own| own == user.tenant));
+            let user = user.filter(|user| scope.includes(TenantName::new(&user.tenant)));
             let unknown = DocumentError { field: "name".to_owned(), ..DocumentError::default() };
             let user = user.ok_or_else(|| vec![unknown])?;
             let mut plan = config::plan_user_status(user, deactivated);

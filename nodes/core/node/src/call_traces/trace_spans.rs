@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::TenantName;
 use proto::v1::{CallSpan, CallSpanKind, CampaignAttemptRecord, RejectionCode, record::Kind};
 use telemetry::{ServiceInstance, SpanAttributeValue, TraceSpan, TraceSpanKind};
 
@@ -199,7 +198,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
     let texts = [
         ("cordboard.call", format!("{:016x}", call.call)),
         ("sip.call_id", reported.map(|reported| reported.sip_call_id.clone()).unwrap_or_default()),
-        ("cordboard.tenant", TenantName::new(&ended.tenant).display_name().to_owned()),
+        ("cordboard.tenant", ended.tenant.display_name().to_owned()),
         ("cordboard.queue", call.queue.clone()),
         ("cordboard.outcome", outcome.clone()),
         ("cordboard.ended_by", by.to_owned()),
@@ -230,6 +229,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
 
 #[cfg(test)]
 mod tests {
+    use api_types::TenantName;
     use proto::v1::{AttemptOutcome, CallOutcome, CallRecord, Record};
 
     use super::*;
@@ -257,7 +257,13 @@ mod tests {
             outcome: CallOutcome::Failed.into(),
             ..CallRecord::default()
         };
-        PendingCallTrace { at_us: 0, shard: 1, tenant: String::new(), call, events: Vec::new() }
+        PendingCallTrace {
+            at_us: 0,
+            shard: 1,
+            tenant: TenantName::default(),
+            call,
+            events: Vec::new(),
+        }
     }
 
     #[test]

@@ -22,9 +22,9 @@ pub(super) async fn resend(
         return Ok(());
     }
     let (store, tenant, version) =
-        (Arc::clone(&snapshot.documents), row.tenant_name().wire_name().to_owned(), row.documents);
+        (Arc::clone(&snapshot.documents), row.tenant_name().into_owned(), row.documents);
     let collect = move || {
-        let users = store.users_who_may_monitor(&tenant);
+        let users = store.users_who_may_monitor(tenant.wire_name());
         let documents = users.map(|user| config::effective_document(&store, user));
         config_update_parts::split_update(version, version, documents, Vec::new())
     };

@@ -8,10 +8,11 @@ use std::{
     sync::Arc,
 };
 
+use api_types::TenantName;
 use config::{ConfigKey, DocumentStore};
 use proto::v1::Document;
 
-use super::{Directory, document_tenant};
+use super::{Directory, tenant_registry::tenant_row_name};
 
 /// Maximum number of cached configuration versions. A tenant that is further behind receives its
 /// whole configuration instead of a diff.
@@ -45,7 +46,7 @@ pub struct ChangedDocument {
     /// The document's key.
     pub key: ConfigKey,
     /// The name of the tenant that owns or owned the document.
-    pub tenant: String,
+    pub tenant: TenantName,
     /// The current document, or `None` if the tenant no longer has it.
     pub document: Option<Arc<Document>>,
 }
@@ -102,7 +103,7 @@ impl ConfigVersionRange {
                     [before, after]
                         .into_iter()
                         .flatten()
-                        .map(|document| (key, document_tenant(document))),
+                        .map(|document| (key, tenant_row_name(document))),
                 );
                 let dependents = config::dependent_documents(
                     &pair[1],
@@ -110,16 +111,20 @@ impl ConfigVersionRange {
                     after.map(|it| &**it),
                 );
                 changed.extend(
-                    dependents.into_iter().map(|(key, document)| (key, document_tenant(document))),
+                    dependents.into_iter().map(|(key, document)| (key, tenant_row_name(document))),
                 );
             }
         }
         let now = self.0.last();
-        let change = |(key, tenant): (&ConfigKey, &str)| {
+        let change = |(key, row_name): (&ConfigKey, &str)| {
             let found = now.and_then(|now| Some((now, now.get(key)?)));
-            let found = found.filter(|(_, document)| document_tenant(document) == tenant);
+            let found = found.filter(|(_, document)| tenant_row_name(document) == row_name);
             let document = found.map(|(now, document)| config::effective_document(now, document));
-            ChangedDocument { key: key.clone(), tenant: tenant.to_owned(), document }
+            ChangedDocument {
+                key: key.clone(),
+                tenant: TenantName::new(row_name).into_owned(),
+                document,
+            }
         };
         changed.into_iter().map(change).collect()
     }

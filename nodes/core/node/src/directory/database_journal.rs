@@ -1,6 +1,7 @@
 //! Applies workers' writes to the journal of the history database, and audits its rewinds. The
 //! crate `journal` has the rules (ADR 0083).
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use journal::Journal;
 use proto::v1::{
@@ -36,7 +37,8 @@ impl Directory {
         match self.check_journal_access(&read.database) {
             Ok(()) => {
                 let tenant = read.tenants.first().filter(|_| read.with_retention_policy);
-                let retention_policy = tenant.map(|it| self.retention_policy(it, self.at_ms));
+                let retention_policy =
+                    tenant.map(|it| self.retention_policy(TenantName::new(it), self.at_ms));
                 JournalReply { retention_policy, ..self.journal.read(read) }
             }
             Err(rejection) => JournalReply {
@@ -100,10 +102,10 @@ impl Directory {
         }
     }
 
-    /// Ends the suspension of a tenant, or of all tenants if the name is empty.
-    pub(super) fn resume_database(&mut self, tenant: &str) -> Result<(), Rejection> {
+    /// Ends the suspension of the tenant with this display name, or of all if it is empty.
+    pub(super) fn resume_database(&mut self, selection: &str) -> Result<(), Rejection> {
         self.check_journal_version()?;
-        self.journal.resume(Some(tenant).filter(|tenant| !tenant.is_empty()));
+        self.journal.resume(Some(selection).filter(|name| !name.is_empty()));
         Ok(())
     }
 
@@ -119,7 +121,7 @@ impl Directory {
     /// for a while. With two primaries, each recovery of one would otherwise rewind the other.
     fn check_split_brain(
         &self,
-        tenant: &str,
+        tenant_key: &str,
         recovery: &mut JournalRecovery,
     ) -> Result<(), Rejection> {
         let Some(rewind) = recovery.rewind.as_mut().filter(|_| recovery.position != 0) else {
@@ -127,10 +129,10 @@ impl Directory {
         };
         let mut suspensions = self.journal.suspensions();
         let is_split = suspensions
-            .any(|it| it.tenant == tenant && it.reasons.iter().any(|it| it == SPLIT_BRAIN));
+            .any(|it| it.tenant == tenant_key && it.reasons.iter().any(|it| it == SPLIT_BRAIN));
         let window_ms = if is_split { SPLIT_BRAIN_REFUSAL_MS } else { SPLIT_BRAIN_WINDOW_MS };
         let is_recent =
-            |it: &&DatabaseRewind| it.tenant == tenant && it.at_ms + window_ms > self.at_ms;
+            |it: &&DatabaseRewind| it.tenant == tenant_key && it.at_ms + window_ms > self.at_ms;
         let recent = self.journal.rewinds(self.at_ms).filter(is_recent).count();
 
         if is_split && recent > 0 {

@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::draft_bytes;
 use proto::v1::{ChangeFlowDraft, DirectorySnapshot, FlowDraft, Rejection, RejectionCode};
@@ -28,8 +29,8 @@ impl FlowDrafts {
         Self(drafts.map(|it| ((it.tenant.clone(), it.flow.clone()), Arc::new(it))).collect())
     }
 
-    pub fn get(&self, tenant: &str, flow: &str) -> Option<&Arc<FlowDraft>> {
-        self.0.get(&(tenant.to_owned(), flow.to_owned()))
+    pub fn get(&self, tenant: TenantName<&str>, flow: &str) -> Option<&Arc<FlowDraft>> {
+        self.0.get(&(tenant.wire_name().to_owned(), flow.to_owned()))
     }
 
     pub(crate) fn all(&self) -> impl Iterator<Item = &Arc<FlowDraft>> {
@@ -37,9 +38,13 @@ impl FlowDrafts {
     }
 
     /// Returns a tenant's drafts, sorted by the names of their flows.
-    pub fn of_tenant<'a>(&'a self, tenant: &'a str) -> impl Iterator<Item = &'a FlowDraft> {
-        let drafts = self.0.range((tenant.to_owned(), String::new())..).map(|(_, draft)| &**draft);
-        drafts.take_while(move |draft| draft.tenant == tenant)
+    pub fn of_tenant<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+    ) -> impl Iterator<Item = &'a FlowDraft> {
+        let first = (tenant.wire_name().to_owned(), String::new());
+        let drafts = self.0.range(first..).map(|(_, draft)| &**draft);
+        drafts.take_while(move |draft| draft.tenant == tenant.wire_name())
     }
 }
 
@@ -73,7 +78,9 @@ impl Directory {
             let why = "the tenant does not exist; run `cordctl tenant list` to see the tenants";
             return Err(reject(RejectionCode::Invalid, why));
         }
-        let others = self.flow_drafts.of_tenant(&draft.tenant).filter(|it| it.flow != draft.flow);
+        // The check above admits only wire names, so the conversion does not change the text.
+        let drafts = self.flow_drafts.of_tenant(TenantName::new(&draft.tenant));
+        let others = drafts.filter(|it| it.flow != draft.flow);
         let sizes: Vec<usize> =
             others.chain([draft]).map(|it| draft_bytes(&it.documents)).collect();
         if sizes.len() > DRAFTS_MAX || sizes.iter().sum::<usize>() > TENANT_BYTES_MAX {
@@ -149,7 +156,7 @@ mod tests {
         let version = directory.version();
         directory.apply(put(version, vec![tenant("acme", "")])).expect("the tenant is created");
         assert_eq!(save(&mut directory, of_acme(), ""), Ok(()));
-        assert_eq!(directory.flow_drafts.of_tenant("").count(), DRAFTS_MAX);
+        assert_eq!(directory.flow_drafts.of_tenant(TenantName::DEFAULT).count(), DRAFTS_MAX);
     }
 
     #[test]

@@ -264,9 +264,9 @@ pub(super) fn changed_part(
 
 /// Returns the part of the gateways' configuration to which a document of this kind and name
 /// belongs, if any.
-pub(super) fn view_part(kind: &str, tenant: &str, name: &str) -> Option<GatewayConfigPart> {
+pub(super) fn view_part(kind: &str, tenant_key: &str, name: &str) -> Option<GatewayConfigPart> {
     match kind {
-        "Prompt" => Some(GatewayConfigPart::Prompt(tenant.to_owned(), name.to_owned())),
+        "Prompt" => Some(GatewayConfigPart::Prompt(tenant_key.to_owned(), name.to_owned())),
         "Number" => Some(GatewayConfigPart::Number(name.to_owned())),
         "Agent" => Some(GatewayConfigPart::Agent(name.to_owned())),
         "Trunk" | "Centre" | "Country" => Some(GatewayConfigPart::Rest),

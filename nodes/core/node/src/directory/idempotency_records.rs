@@ -139,7 +139,7 @@ impl Directory {
     }
 
     /// Drops all of a tenant's results, because nobody can tell which contain an erased number.
-    pub(super) fn erase_idempotent_results(&mut self, tenant: &str) {
+    pub(super) fn erase_idempotent_results(&mut self, tenant: TenantName<&str>) {
         let number = self.tenant_number(tenant);
         if let Some(records) = number.and_then(|number| self.idempotency.0.get_mut(&number)) {
             (records.results, records.results_bytes) = (OrdMap::new(), 0);
@@ -149,12 +149,12 @@ impl Directory {
     fn has_erasure_since(&self, tenant: u32, since_ms: u64) -> bool {
         let newest_first = self.tombstones.list().iter().rev();
         let mut recent = newest_first.take_while(|tombstone| tombstone.at_ms >= since_ms);
-        recent.any(|tombstone| self.tenant_number(&tombstone.tenant) == Some(tenant))
+        recent
+            .any(|tombstone| self.tenant_number(TenantName::new(&tombstone.tenant)) == Some(tenant))
     }
 
-    fn tenant_number(&self, name: &str) -> Option<u32> {
-        let name = TenantName::new(name).display_name();
-        self.tenants().find(|row| row.name == name).map(|row| row.number)
+    fn tenant_number(&self, name: TenantName<&str>) -> Option<u32> {
+        self.tenants().find(|row| row.tenant_name() == name).map(|row| row.number)
     }
 }
 

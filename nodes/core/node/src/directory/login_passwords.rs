@@ -62,11 +62,11 @@ impl Directory {
     /// Returns the user whose password a client wants to set, if the client may set it.
     pub(super) fn password_owner(
         &self,
-        tenant: &str,
+        tenant_key: &str,
         agent: &str,
         by_operator: bool,
     ) -> Result<&Agent, Rejection> {
-        let found = self.documents.find("Agent", tenant, agent);
+        let found = self.documents.find("Agent", tenant_key, agent);
         let Some(document::Kind::Agent(user)) = found.and_then(|it| it.kind.as_ref()) else {
             return Err(reject(RejectionCode::UnknownAgent, "there is no such agent"));
         };

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use proto::v1::{
     Document, Prompt, PromptAudioFiles, PromptRow, PromptTranslation, Rejection, StoreTtsResults,
@@ -25,8 +26,8 @@ pub(super) struct TtsResults(BTreeMap<PromptTextKey, SynthesisedAudio>);
 /// A prompt text that has no synthesised audio yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PendingTtsSynthesis {
-    /// The tenant's wire name.
-    pub tenant: String,
+    /// The tenant that owns the prompt.
+    pub tenant: TenantName,
     /// The name of the prompt.
     pub prompt: String,
     /// The language as configured in the prompt, which may be empty.
@@ -60,8 +61,8 @@ impl TtsResults {
         Self(saved.into_iter().map(|result| (prompt_key(&result), result)).collect())
     }
 
-    fn get(&self, tenant: &str, prompt: &str, language: &str) -> Option<&SynthesisedAudio> {
-        self.0.get(&(tenant.to_owned(), prompt.to_owned(), language.to_owned()))
+    fn get(&self, tenant_key: &str, prompt: &str, language: &str) -> Option<&SynthesisedAudio> {
+        self.0.get(&(tenant_key.to_owned(), prompt.to_owned(), language.to_owned()))
     }
 }
 
@@ -141,23 +142,27 @@ impl Directory {
     }
 
     /// Returns the language for text-to-speech: the given one, or else the tenant's default.
-    fn tts_language(&self, tenant: &str, language: &str) -> String {
-        let own = || self.tenant_language(tenant);
+    fn tts_language(&self, tenant_key: &str, language: &str) -> String {
+        let own = || self.stored_language(tenant_key);
         Some(language).filter(|language| !language.is_empty()).map_or_else(own, str::to_owned)
     }
 
     /// Returns a tenant's default language.
-    pub fn tenant_language(&self, tenant: &str) -> String {
+    pub fn tenant_language(&self, tenant: TenantName<&str>) -> String {
+        self.stored_language(tenant.wire_name())
+    }
+
+    fn stored_language(&self, tenant_key: &str) -> String {
         let centres = self.documents.of_kind_named("Centre");
         let language =
-            centres.filter(|document| document.tenant == tenant).find_map(
-                |document| match &document.kind {
+            centres.filter(|document| document.tenant == tenant_key).find_map(|document| {
+                match &document.kind {
                     Some(document::Kind::Centre(centre)) => {
                         Some(centre.language.clone()).filter(|language| !language.is_empty())
                     }
                     _ => None,
-                },
-            );
+                }
+            });
         language.unwrap_or_else(|| DEFAULT_LANGUAGE.to_owned())
     }
 
@@ -186,7 +191,7 @@ impl Directory {
                 let tts_language = self.tts_language(&document.tenant, &row.language);
                 let result = self.prompt_audio.get(&document.tenant, &prompt.name, &row.language);
                 required.pending.push(PendingTtsSynthesis {
-                    tenant: document.tenant.clone(),
+                    tenant: TenantName::new(&document.tenant).into_owned(),
                     prompt: row.name,
                     text_hash: text_hash(&row.text, &tts_language),
                     language: row.language,
@@ -217,8 +222,8 @@ impl Directory {
 
     /// Returns a tenant's prompts with their synthesis status.
     #[must_use]
-    pub fn prompt_rows(&self, tenant: &str) -> Vec<PromptRow> {
-        let own = self.prompts().filter(|(document, _)| document.tenant == tenant);
+    pub fn prompt_rows(&self, tenant: TenantName<&str>) -> Vec<PromptRow> {
+        let own = self.prompts().filter(|(document, _)| document.tenant == tenant.wire_name());
         own.flat_map(|(document, prompt)| self.rows_of(document, prompt)).collect()
     }
 
@@ -291,7 +296,7 @@ mod tests {
         fault: &str,
     ) {
         let result = SynthesisedAudio {
-            tenant: pending.tenant.clone(),
+            tenant: pending.tenant.wire_name().to_owned(),
             prompt: pending.prompt.clone(),
             language: pending.language.clone(),
             source: pending.text_hash.clone(),
@@ -329,7 +334,7 @@ mod tests {
             .apply(put(version + 1, vec![prompt("Good morning.")]))
             .expect("the write is accepted");
         let second = directory.required_audio().pending.remove(0);
-        let row = |directory: &Directory| directory.prompt_rows("").remove(0);
+        let row = |directory: &Directory| directory.prompt_rows(TenantName::DEFAULT).remove(0);
         assert_eq!((row(&directory).sound.as_str(), row(&directory).is_made), ("aa", false));
         // The audio for the previous text arrives too late and is ignored.
         record_result(&mut directory, &first, "bb", "");

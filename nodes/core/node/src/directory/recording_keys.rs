@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use proto::v1::{
     ChangeRecordingKeys, DirectorySnapshot, RecordingKey, RecordingPublicKey, Rejection,
@@ -27,8 +28,8 @@ pub(super) struct RecordingKeyStore(BTreeMap<u32, TenantRecordingKeys>);
 /// A tenant with the versions of its recording key.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RecordingTenant {
-    /// The tenant's display name.
-    pub name: String,
+    /// The tenant's name.
+    pub name: TenantName,
     /// The tenant's number.
     pub number: u32,
     /// All versions, oldest first. The list is empty if the tenant has never recorded.
@@ -110,18 +111,18 @@ impl Directory {
         !self.recording_keys.0.is_empty()
     }
 
-    /// Returns the tenant with this display name.
-    pub fn recording_tenant(&self, name: &str) -> Option<RecordingTenant> {
-        let number = self.tenants().find(|row| row.name == name)?.number;
+    /// Returns the tenant with this name.
+    pub fn recording_tenant(&self, name: TenantName<&str>) -> Option<RecordingTenant> {
+        let number = self.tenants().find(|row| row.tenant_name() == name)?.number;
         let stored = self.recording_keys.0.get(&number).cloned().unwrap_or_default();
         let TenantRecordingKeys { keys, rewrapped_version, .. } = stored;
-        Some(RecordingTenant { name: name.to_owned(), number, keys, rewrapped_version })
+        Some(RecordingTenant { name: name.into_owned(), number, keys, rewrapped_version })
     }
 
     /// Returns the name and the stored keys of each tenant that has a recording key.
-    pub fn recording_keys(&self) -> impl Iterator<Item = (&str, &TenantRecordingKeys)> {
+    pub fn recording_keys(&self) -> impl Iterator<Item = (TenantName<&str>, &TenantRecordingKeys)> {
         self.tenants()
-            .filter_map(|row| Some((row.name.as_str(), self.recording_keys.0.get(&row.number)?)))
+            .filter_map(|row| Some((row.tenant_name(), self.recording_keys.0.get(&row.number)?)))
     }
 
     pub(super) fn change_recording_keys(
@@ -193,7 +194,7 @@ mod tests {
     }
 
     fn main(directory: &Directory) -> RecordingTenant {
-        directory.recording_tenant("main").expect("the default tenant exists")
+        directory.recording_tenant(TenantName::DEFAULT).expect("the default tenant exists")
     }
 
     #[test]
@@ -252,15 +253,19 @@ mod tests {
         let mut saved = at_cluster_version(14);
         let tenants = vec![tenant("zeta", ""), tenant("acme", "")];
         saved.apply(put(saved.version(), tenants)).expect("the tenants are created");
-        let acme = saved.recording_tenant("acme").expect("the tenant exists").number;
+        let name = TenantName::new("acme");
+        let acme = saved.recording_tenant(name).expect("the tenant exists").number;
         assert_eq!(apply(&mut saved, add(acme, 1)), Ok(()));
         let snapshot = saved.begin_backup(|_| String::new()).finish();
         let restore = Kind::Restore(RestoreDirectory { snapshot, ..RestoreDirectory::default() });
 
         let mut restored = at_cluster_version(14);
         assert_eq!(apply(&mut restored, restore.clone()), Ok(()));
-        assert_eq!(restored.recording_tenant("acme"), saved.recording_tenant("acme"));
-        assert_eq!(restored.recording_keys().map(|(name, _)| name).collect::<Vec<_>>(), ["acme"]);
+        assert_eq!(restored.recording_tenant(name), saved.recording_tenant(name));
+        assert_eq!(
+            restored.recording_keys().map(|(name, _)| name.wire_name()).collect::<Vec<_>>(),
+            ["acme"]
+        );
 
         let mut in_use = at_cluster_version(14);
         assert_eq!(apply(&mut in_use, add(1, 1)), Ok(()));

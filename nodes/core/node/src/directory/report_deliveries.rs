@@ -55,8 +55,8 @@ pub(super) const fn is_report(document: &Document) -> bool {
     matches!(document.kind, Some(document::Kind::Report(_)))
 }
 
-fn delivery_key(tenant: &str, report: &str, to: &str) -> ReportDeliveryKey {
-    (tenant.to_owned(), report.to_owned(), to.to_owned())
+fn delivery_key(tenant_key: &str, report: &str, to: &str) -> ReportDeliveryKey {
+    (tenant_key.to_owned(), report.to_owned(), to.to_owned())
 }
 
 fn configured_deliveries(documents: &DocumentStore) -> impl Iterator<Item = ReportDeliveryKey> {

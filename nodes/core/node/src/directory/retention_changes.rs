@@ -9,6 +9,7 @@ use std::{
     sync::Arc,
 };
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::{DEFAULT_GRACE_DAYS, DocumentStore, ShortenedRetention, format_local_minute};
 use proto::v1::{
@@ -16,7 +17,7 @@ use proto::v1::{
     journal_change,
 };
 
-use super::{Directory, document_tenant};
+use super::{Directory, tenant_registry::tenant_row_name};
 use crate::monotonic_clock::DAY_MS;
 
 /// The most changes that are kept apart for one tenant.
@@ -57,8 +58,8 @@ impl RetentionChanges {
 
 impl Directory {
     /// Returns the retention policy that is in force for a tenant.
-    pub fn retention_policy(&self, tenant: &str, now_ms: u64) -> RetentionPolicy {
-        let configured = config::retention_policy(&self.documents, tenant);
+    pub fn retention_policy(&self, tenant: TenantName<&str>, now_ms: u64) -> RetentionPolicy {
+        let configured = config::retention_policy(&self.documents, tenant.wire_name());
         let previous =
             self.retention_changes(tenant, now_ms).into_iter().flat_map(|it| it.previous);
         previous.fold(configured, |policy, previous| policy.longest(&previous))
@@ -66,12 +67,16 @@ impl Directory {
 
     /// Returns a tenant's changes whose grace period has not ended, oldest first. They include those
     /// that have been undone.
-    pub fn retention_changes(&self, tenant: &str, now_ms: u64) -> Vec<RetentionChange> {
+    pub fn retention_changes(&self, tenant: TenantName<&str>, now_ms: u64) -> Vec<RetentionChange> {
         let mut changes = match Feature::RetentionSafeguards.is_enabled(self.cluster_version) {
-            true => self.retention_changes.0.get(tenant).cloned().unwrap_or_default(),
+            true => {
+                self.retention_changes.0.get(tenant.display_name()).cloned().unwrap_or_default()
+            }
             false => self.retention_changes_in_history(now_ms),
         };
-        changes.retain(|change| change.tenant == tenant && change.effective_at_ms > now_ms);
+        changes.retain(|change| {
+            change.tenant == tenant.display_name() && change.effective_at_ms > now_ms
+        });
         changes
     }
 
@@ -81,7 +86,7 @@ impl Directory {
         if !Feature::RetentionSafeguards.is_enabled(self.cluster_version) {
             return;
         }
-        let tenants: BTreeSet<&str> = changed.iter().map(|it| document_tenant(it)).collect();
+        let tenants: BTreeSet<&str> = changed.iter().map(|it| tenant_row_name(it)).collect();
         for tenant in tenants {
             if let Some(shortened) = ShortenedRetention::between(previous, &self.documents, tenant)
             {
@@ -110,7 +115,10 @@ impl Directory {
 }
 
 /// Returns the method and the subject of an audit record for each batch of deletions in an entry.
-pub(super) fn expiry_records(tenant: &str, entry: &JournalEntry) -> Vec<(&'static str, String)> {
+pub(super) fn expiry_records(
+    tenant_key: &str,
+    entry: &JournalEntry,
+) -> Vec<(&'static str, String)> {
     let record = |batch: &ExpiredRecordings| {
         let (method, cause) = match batch.is_deferred_erasure {
             true => ("Recordings.Erase", "with a refusal of consent or a deferred erasure"),
@@ -121,7 +129,7 @@ pub(super) fn expiry_records(tenant: &str, entry: &JournalEntry) -> Vec<(&'stati
             ids.push(format!("and {} more", batch.count - ids.len() as u64));
         }
         let subject = format!(
-            "tenant {tenant}, recordings {cause}: {} deleted, ended from {} to {} UTC: {}",
+            "tenant {tenant_key}, recordings {cause}: {} deleted, ended from {} to {} UTC: {}",
             batch.count,
             format_local_minute(batch.first_ended_at_ms, 0),
             format_local_minute(batch.last_ended_at_ms, 0),
@@ -176,7 +184,9 @@ mod tests {
     /// Returns the period of the queue `trades` on each of these days, after a restart.
     fn periods<const N: usize>(directory: &Directory, days: [u64; N]) -> [u32; N] {
         let restored = Directory::restore(&directory.save()).expect("the snapshot is valid");
-        days.map(|day| restored.retention_policy("main", day * DAY_MS).of_queue("trades").days)
+        days.map(|day| {
+            restored.retention_policy(TenantName::DEFAULT, day * DAY_MS).of_queue("trades").days
+        })
     }
 
     #[test]
@@ -188,7 +198,13 @@ mod tests {
             assert_eq!(periods(&directory, [16, 17]), [0, 1_825], "it was unlimited at first");
             put(&mut directory, 20, trades(0));
             assert_eq!(periods(&directory, [26, 27]), [1_825, 90]);
-            assert_eq!(directory.retention_policy("acme", 20 * DAY_MS).of_queue("trades").days, 0);
+            assert_eq!(
+                directory
+                    .retention_policy(TenantName::new("acme"), 20 * DAY_MS)
+                    .of_queue("trades")
+                    .days,
+                0
+            );
 
             // Undoing the change cancels it, and repeating it starts a new grace period.
             put(&mut directory, 22, trades(1_825));

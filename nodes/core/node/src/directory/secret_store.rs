@@ -44,22 +44,22 @@ impl SecretStore {
         secrets
     }
 
-    pub(super) fn get(&self, tenant: &str, name: &str) -> Option<&SecretRow> {
-        self.0.get(&(tenant.to_owned(), name.to_owned()))
+    pub(super) fn get(&self, tenant_key: &str, name: &str) -> Option<&SecretRow> {
+        self.0.get(&(tenant_key.to_owned(), name.to_owned()))
     }
 
     fn insert(&mut self, row: SecretRow) {
         self.0.insert((row.tenant.clone(), row.name.clone()), row);
     }
 
-    pub(super) fn remove(&mut self, tenant: &str, name: &str) {
-        self.0.remove(&(tenant.to_owned(), name.to_owned()));
+    pub(super) fn remove(&mut self, tenant_key: &str, name: &str) {
+        self.0.remove(&(tenant_key.to_owned(), name.to_owned()));
     }
 
-    fn count(&self, tenant: &str) -> usize {
+    fn count(&self, tenant_key: &str) -> usize {
         self.0
-            .range((tenant.to_owned(), String::new())..)
-            .take_while(|((owner, _), _)| owner == tenant)
+            .range((tenant_key.to_owned(), String::new())..)
+            .take_while(|((owner, _), _)| owner == tenant_key)
             .count()
     }
 }
@@ -73,8 +73,12 @@ impl Directory {
 
     /// Looks up a tenant's secret by name. The caller must use the value only in HTTP requests that
     /// it makes for that tenant.
-    pub fn secret(&self, tenant: &str, name: &str) -> SecretAccess {
-        let owner = self.secret_owner(tenant);
+    pub fn secret(&self, tenant: TenantName<&str>, name: &str) -> SecretAccess {
+        self.stored_secret(tenant.wire_name(), name)
+    }
+
+    pub(super) fn stored_secret(&self, tenant_key: &str, name: &str) -> SecretAccess {
+        let owner = self.secret_owner(tenant_key);
         let row = self.secrets.get(owner, name);
         SecretAccess {
             value: row.and_then(|row| row.value.as_ref()).map(|value| value.text.clone()),
@@ -82,8 +86,8 @@ impl Directory {
         }
     }
 
-    fn secret_owner<'a>(&self, tenant: &'a str) -> &'a str {
-        if !Feature::TenantSecrets.is_enabled(self.cluster_version) { "" } else { tenant }
+    fn secret_owner<'a>(&self, tenant_key: &'a str) -> &'a str {
+        if !Feature::TenantSecrets.is_enabled(self.cluster_version) { "" } else { tenant_key }
     }
 
     pub(super) fn set_secret(&mut self, set: SetSecret) -> Result<(), Rejection> {
@@ -196,7 +200,10 @@ mod tests {
         set(&mut directory, "crm", Some("Bearer first")).expect("the secret is set");
         set(&mut directory, "crm", Some("Bearer hush"))
             .expect("an existing secret can be overwritten");
-        assert_eq!(directory.secret("", "crm").value.as_deref(), Some("Bearer hush"));
+        assert_eq!(
+            directory.secret(TenantName::DEFAULT, "crm").value.as_deref(),
+            Some("Bearer hush")
+        );
         assert_eq!(
             directory.secrets(None).map(|row| (row.by.as_str(), row.at_ms)).collect::<Vec<_>>(),
             [("anna", 7)]
@@ -209,7 +216,7 @@ mod tests {
         let backup = directory.begin_backup(|_| String::new()).finish();
         assert!(!backup.windows(4).any(|bytes| bytes == b"hush"));
         set(&mut directory, "crm", None).expect("the removal succeeds");
-        assert_eq!(directory.secret("", "crm").value, None);
+        assert_eq!(directory.secret(TenantName::DEFAULT, "crm").value, None);
         set(&mut directory, "crm", None).expect_err("a removed secret cannot be removed again");
     }
 
@@ -242,7 +249,8 @@ mod tests {
     }
 
     fn access(directory: &Directory, tenant: &str, name: &str) -> (Option<String>, bool) {
-        let SecretAccess { value, may_use_shared_file } = directory.secret(tenant, name);
+        let SecretAccess { value, may_use_shared_file } =
+            directory.secret(TenantName::new(tenant), name);
         (value, may_use_shared_file)
     }
 

@@ -10,9 +10,9 @@ use proto::v1::{ConfigVersion, Document, DocumentKey, PruneMark, PutDocuments, d
 use super::{
     ConfigHistory, Directory, ProvisionedChanges,
     config_history::{ReplacedDocuments, key_from_proto},
-    document_tenant,
     gateway_config_view::{GatewayConfigPart, changed_part, view_part},
     password_links::ChangedAccount,
+    tenant_registry::tenant_row_name,
 };
 
 /// Number of configuration documents that are processed in one batch, which takes a few
@@ -188,7 +188,7 @@ impl ConfigChangeResult {
         // The default tenant's Centre document has the emergency numbers of all tenants.
         let has_wider_effects =
             has_wider_effects || matches!(document.kind, Some(document::Kind::Centre(_)));
-        let name = document_tenant(&document);
+        let name = tenant_row_name(&document);
         if !self.changed_tenants.contains(name) {
             self.changed_tenants.insert(name.to_owned());
             self.follow_up_documents.push(document);

@@ -49,7 +49,12 @@ impl TenantRegistry {
 /// Returns the name of the tenant that owns a document. For a `Tenant` document, that is its own
 /// name.
 #[must_use]
-pub fn document_tenant(document: &Document) -> &str {
+pub fn document_tenant(document: &Document) -> TenantName<&str> {
+    TenantName::new(tenant_row_name(document))
+}
+
+/// Returns the `TenantRow::name` of a document's tenant, which the state machine stores.
+pub(super) fn tenant_row_name(document: &Document) -> &str {
     match &document.kind {
         Some(document::Kind::TenantItself(tenant)) => &tenant.name,
         _ => TenantName::new(&document.tenant).display_name(),
@@ -106,9 +111,8 @@ impl Directory {
 
     /// Returns when a tenant was created, or 0 if that is unknown. Audit records and configuration
     /// versions from before that time are not the tenant's, even if they have its name.
-    pub fn tenant_created_at_ms(&self, tenant: &str) -> u64 {
-        let name = TenantName::new(tenant).display_name();
-        self.tenants().find(|row| row.name == name).map_or(0, |row| row.created_at_ms)
+    pub fn tenant_created_at_ms(&self, tenant: TenantName<&str>) -> u64 {
+        self.tenants().find(|row| row.tenant_name() == tenant).map_or(0, |row| row.created_at_ms)
     }
 
     /// Returns the shard of each tenant.
@@ -145,7 +149,7 @@ impl Directory {
     /// Marks the tenant of a changed configuration document as needing an update, creating the
     /// tenant if it is new.
     pub(super) fn mark_tenants_changed(&mut self, document: &Document) {
-        let (version, name) = (self.version, document_tenant(document));
+        let (version, name) = (self.version, tenant_row_name(document));
         if let Some(document::Kind::TenantItself(tenant)) = &document.kind {
             self.place_tenant(name, tenant.placement == "own");
         }

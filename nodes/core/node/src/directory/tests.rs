@@ -1,3 +1,4 @@
+use api_types::TenantName;
 use prost::Message as _;
 use proto::v1::{
     Centre, CommandId, CreateShard, DocumentKey, MoveStep, MoveTenant, NodeDesiredState, NodeRow,
@@ -150,6 +151,7 @@ fn diff_lists_each_change_once_per_tenant() {
     };
     apply(&mut directory, directory_entry::Kind::PutDocuments(put))
         .expect("one number is removed and the other moves to acme");
+
     let diff = |version| {
         let changes = directory
             .configs_since(version)
@@ -160,7 +162,9 @@ fn diff_lists_each_change_once_per_tenant() {
             .map(|change| (change.key.name, change.tenant, change.document.is_some()))
             .collect::<Vec<_>>()
     };
-    let change = |name: &str, tenant: &str, exists| (name.to_owned(), tenant.to_owned(), exists);
+    let change = |name: &str, tenant: &str, exists| {
+        (name.to_owned(), TenantName::new(tenant).into_owned(), exists)
+    };
     let last = [
         change("5000", "main", false),
         change("5001", "acme", true),

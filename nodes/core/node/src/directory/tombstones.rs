@@ -49,13 +49,14 @@ impl Tombstones {
 
     /// Drops a tenant's oldest tombstones until the others are within the limit. The newest one is
     /// always kept.
-    fn trim(&mut self, tenant: &str) {
+    fn trim(&mut self, tenant_key: &str) {
         let size = |it: &Tombstone| (it.calls.len() + it.audio_files.len()).max(1);
-        let own = self.list.iter().filter(|it| it.tenant == tenant);
+        let own = self.list.iter().filter(|it| it.tenant == tenant_key);
         let (mut total, last) = (own.map(|it| size(it)).sum::<usize>(), self.list.len() - 1);
         let (audio, mut position) = (&mut self.audio, 0);
         Arc::make_mut(&mut self.list).retain(|it| {
-            let is_dropped = total > ITEMS_PER_TENANT_MAX && it.tenant == tenant && position < last;
+            let is_dropped =
+                total > ITEMS_PER_TENANT_MAX && it.tenant == tenant_key && position < last;
             position += 1;
             if is_dropped {
                 total -= size(it);
@@ -86,7 +87,7 @@ impl Directory {
         self.journal.erase_buffered_sms(TenantName::new(&tenant).display_name(), &tombstone.calls);
         self.tombstones.push(Arc::new(Tombstone { at_ms, ..tombstone }));
         self.tombstones.trim(&tenant);
-        self.erase_idempotent_results(&tenant);
+        self.erase_idempotent_results(TenantName::new(&tenant));
         Ok(())
     }
 }

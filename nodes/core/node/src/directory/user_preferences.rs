@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use api_types::TenantName;
 use auth::API_TOKEN_USER_PREFIX;
 use cluster_version::Feature;
 use prost::Message as _;
@@ -33,13 +34,13 @@ impl PreferenceStore {
         self.0.values().cloned().collect()
     }
 
-    fn get(&self, tenant: &str, user: &str) -> Option<&UserPreferences> {
-        self.0.get(&(tenant.to_owned(), user.to_owned())).map(|row| &**row)
+    fn get(&self, tenant_key: &str, user: &str) -> Option<&UserPreferences> {
+        self.0.get(&(tenant_key.to_owned(), user.to_owned())).map(|row| &**row)
     }
 
-    fn of_tenant<'a>(&'a self, tenant: &'a str) -> impl Iterator<Item = &'a UserPreferences> {
-        let rows = self.0.range((tenant.to_owned(), String::new())..).map(|(_, row)| &**row);
-        rows.take_while(move |row| row.tenant == tenant)
+    fn of_tenant<'a>(&'a self, tenant_key: &'a str) -> impl Iterator<Item = &'a UserPreferences> {
+        let rows = self.0.range((tenant_key.to_owned(), String::new())..).map(|(_, row)| &**row);
+        rows.take_while(move |row| row.tenant == tenant_key)
     }
 
     fn put(&mut self, row: UserPreferences) {
@@ -80,13 +81,14 @@ impl PreferenceStore {
 
 impl Directory {
     /// Returns a user's own reports, and those that the tenant's other users have shared.
-    pub fn saved_reports(&self, tenant: &str, user: &str) -> Vec<SavedReport> {
+    pub fn saved_reports(&self, tenant: TenantName<&str>, user: &str) -> Vec<SavedReport> {
         let mut reports = Vec::new();
-        for row in self.preferences.of_tenant(tenant) {
+        for row in self.preferences.of_tenant(tenant.wire_name()) {
+            let title = self.documents.title("Agent", tenant.wire_name(), &row.user);
             let visible = row.reports.iter().filter(|report| report.shared || row.user == user);
             reports.extend(visible.map(|report| SavedReport {
                 owner: row.user.clone(),
-                owner_title: self.documents.title("Agent", tenant, &row.user).to_owned(),
+                owner_title: title.to_owned(),
                 ..report.clone()
             }));
         }
@@ -94,8 +96,12 @@ impl Directory {
     }
 
     /// Returns a user's wallboard settings, if they have saved any.
-    pub fn wallboard_settings(&self, tenant: &str, user: &str) -> Option<WallboardSettings> {
-        self.preferences.get(tenant, user)?.wallboard.clone()
+    pub fn wallboard_settings(
+        &self,
+        tenant: TenantName<&str>,
+        user: &str,
+    ) -> Option<WallboardSettings> {
+        self.preferences.get(tenant.wire_name(), user)?.wallboard.clone()
     }
 
     /// The rejection has the code `Invalid` only if the user or the report does not exist.
@@ -148,10 +154,10 @@ impl Directory {
         }
     }
 
-    fn has_user(&self, tenant: &str, user: &str) -> bool {
+    fn has_user(&self, tenant_key: &str, user: &str) -> bool {
         match user.strip_prefix(API_TOKEN_USER_PREFIX) {
-            Some(token) => self.api_tokens.contains(tenant, token),
-            None => self.documents.find("Agent", tenant, user).is_some(),
+            Some(token) => self.api_tokens.contains(tenant_key, token),
+            None => self.documents.find("Agent", tenant_key, user).is_some(),
         }
     }
 }
@@ -206,7 +212,7 @@ mod tests {
     }
 
     fn names(directory: &Directory, tenant: &str, user: &str) -> Vec<String> {
-        let reports = directory.saved_reports(tenant, user).into_iter();
+        let reports = directory.saved_reports(TenantName::new(tenant), user).into_iter();
         reports.map(|report| format!("{}/{}", report.owner, report.name)).collect()
     }
 
@@ -252,7 +258,7 @@ mod tests {
         let restore = RestoreDirectory { snapshot, ..RestoreDirectory::default() };
         assert_eq!(apply(&mut restored, Kind::Restore(restore)), Ok(()));
         assert_eq!(names(&restored, "", "kim"), ["kim/mine"]);
-        assert_eq!(restored.wallboard_settings("", "lee"), Some(settings));
+        assert_eq!(restored.wallboard_settings(TenantName::DEFAULT, "lee"), Some(settings));
     }
 
     #[test]

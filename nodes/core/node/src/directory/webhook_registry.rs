@@ -52,18 +52,16 @@ impl Directory {
     }
 
     /// Returns the webhooks of one tenant or of all tenants.
-    pub fn webhooks(&self, tenant: Option<&str>) -> Vec<ConfiguredWebhook> {
-        let tenant = tenant.map(TenantName::new);
+    pub fn webhooks(&self, tenant: Option<TenantName<&str>>) -> Vec<ConfiguredWebhook> {
         let first = (tenant.unwrap_or_default().into_owned(), String::new());
         let keys = self.webhooks.0.range(first..).map(|(key, _)| key);
         keys.take_while(|(owner, _)| tenant.is_none_or(|tenant| owner.as_ref() == tenant))
-            .filter_map(|(owner, name)| self.webhook(owner.wire_name(), name))
+            .filter_map(|(owner, name)| self.webhook(owner.as_ref(), name))
             .collect()
     }
 
     /// Returns one webhook of a tenant.
-    pub fn webhook(&self, tenant: &str, name: &str) -> Option<ConfiguredWebhook> {
-        let tenant = TenantName::new(tenant);
+    pub fn webhook(&self, tenant: TenantName<&str>, name: &str) -> Option<ConfiguredWebhook> {
         let document = self.webhook_document(tenant.wire_name(), name)?.clone();
         let key = (tenant.into_owned(), name.to_owned());
         let created_ms = *self.webhooks.0.get(&key)?;
@@ -86,8 +84,8 @@ impl Directory {
         }
     }
 
-    pub(super) fn webhook_document(&self, tenant: &str, name: &str) -> Option<&Webhook> {
-        match &self.documents.find("Webhook", tenant, name)?.kind {
+    pub(super) fn webhook_document(&self, tenant_key: &str, name: &str) -> Option<&Webhook> {
+        match &self.documents.find("Webhook", tenant_key, name)?.kind {
             Some(document::Kind::Webhook(webhook)) => Some(webhook),
             _ => None,
         }
@@ -114,7 +112,11 @@ mod tests {
     }
 
     fn created(directory: &Directory, tenant: Option<&str>) -> Vec<u64> {
-        directory.webhooks(tenant).iter().map(|it| it.subscription.created_ms).collect()
+        directory
+            .webhooks(tenant.map(TenantName::new))
+            .iter()
+            .map(|it| it.subscription.created_ms)
+            .collect()
     }
 
     #[test]

@@ -24,7 +24,7 @@ impl Directory {
         match secret {
             Some(Secret::SigningKey(key)) => self.set_signing_keys(key_name, key.text, row),
             Some(Secret::AdditionalSigningKey(key)) => {
-                let stored = self.secret(&row.tenant, &key_name).value;
+                let stored = self.stored_secret(&row.tenant, &key_name).value;
                 let stored = stored.filter(|keys| config::signing_keys(keys).is_ok());
                 let stored = stored.unwrap_or_default();
                 let current = stored.split_whitespace().find(|other| *other != key.text);
@@ -43,12 +43,16 @@ impl Directory {
         }
     }
 
-    pub(super) fn webhook_authorization(&self, tenant: &str, webhook: &str) -> Option<&SecretRow> {
-        self.secrets.get(tenant, &authorization_name(webhook))
+    pub(super) fn webhook_authorization(
+        &self,
+        tenant_key: &str,
+        webhook: &str,
+    ) -> Option<&SecretRow> {
+        self.secrets.get(tenant_key, &authorization_name(webhook))
     }
 
-    pub(super) fn remove_webhook_authorization(&mut self, tenant: &str, webhook: &str) {
-        self.secrets.remove(tenant, &authorization_name(webhook));
+    pub(super) fn remove_webhook_authorization(&mut self, tenant_key: &str, webhook: &str) {
+        self.secrets.remove(tenant_key, &authorization_name(webhook));
     }
 
     /// Replaces a webhook's signing secret, unless that would change another document's secret.
@@ -76,6 +80,7 @@ fn authorization_name(webhook: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use api_types::TenantName;
     use proto::v1::{
         DirectoryEntry, Document, DocumentKey, PutDocuments, Webhook, directory_entry::Kind,
         document,
@@ -112,13 +117,13 @@ mod tests {
         for (key, expected) in [(&a, a.clone()), (&b, format!("{b} {a}")), (&c, format!("{c} {b}"))]
         {
             assert!(set(&mut directory, Secret::AdditionalSigningKey, key));
-            assert_eq!(directory.secret("", "key").value, Some(expected));
+            assert_eq!(directory.secret(TenantName::DEFAULT, "key").value, Some(expected));
         }
         assert!(set(&mut directory, Secret::SigningKey, &c));
 
         directory.apply(put(directory.version(), vec![webhook("other")])).expect("it is created");
         assert!(!set(&mut directory, Secret::SigningKey, &a));
-        assert_eq!(directory.secret("", "key").value, Some(c));
+        assert_eq!(directory.secret(TenantName::DEFAULT, "key").value, Some(c));
     }
 
     #[test]

@@ -25,10 +25,10 @@ impl LocalReplicaQueries {
     ) -> Result<CallList, NotLeader> {
         let limit = usize::try_from(request.limit).unwrap_or(ENDED_CALLS_MAX).min(ENDED_CALLS_MAX);
         // The linearizable read ensures that this node has applied every acknowledged command.
-        let name = self.read_tenant_as_leader(tenant, |_, name| name.to_owned()).await?;
+        let name = self.read_tenant_as_leader(tenant, |_, name| name.into_owned()).await?;
         let (is_search, filter) = (request.search.is_some(), EndedCallFilter::new(request));
         if !is_search {
-            let calls = self.records.search_ended_calls(&name, limit, &filter);
+            let calls = self.records.search_ended_calls(name.wire_name(), limit, &filter);
             return Ok(CallList {
                 calls: calls.iter().map(ended_call_info).collect(),
                 since_ms: self.records.ended_since().unwrap_or_default(),
@@ -40,8 +40,9 @@ impl LocalReplicaQueries {
         shards.sort_by_key(|shard| (Some(*shard) != current_shard, *shard));
         let (records, bounds) = (self.records.clone(), (limit, Instant::now() + SEARCH_TIME_LIMIT));
         // Disk reads must not block an async thread.
-        let read =
-            tokio::task::spawn_blocking(move || records.search(&shards, &name, &filter, bounds));
+        let read = tokio::task::spawn_blocking(move || {
+            records.search(&shards, name.wire_name(), &filter, bounds)
+        });
         let read = read.await.map_err(|_| NotLeader::default())?;
         let found = read.map_err(|error| {
             tracing::error!(%error, "cannot read call records from disk");

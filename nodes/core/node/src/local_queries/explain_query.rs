@@ -1,5 +1,6 @@
 //! Collects the records with which `cordctl call explain` shows how a call or a conversation was routed.
 
+use api_types::TenantName;
 use proto::v1::{
     CallExplanation, ConversationState, NotLeader, Record, peer_query_reply::PeerQueryResult,
     record::Kind,
@@ -40,8 +41,9 @@ impl LocalReplicaQueries {
         }
         records.sort_by_key(|record| record.at_ms);
 
-        let read =
-            move |state: &acd::Tenant, _: &str| state.view_at(now_ms).conversation(conversation_id);
+        let read = move |state: &acd::Tenant, _: TenantName<&str>| {
+            state.view_at(now_ms).conversation(conversation_id)
+        };
         let conversation = self.read_tenant_as_leader(tenant, read).await?;
         if conversation.is_none() && records.is_empty() {
             return Ok(not_found());

@@ -10,6 +10,7 @@ use std::{
 };
 
 use acd::tenant_views::{LiveUpdateChanges, LiveUpdateCursor};
+use api_types::TenantName;
 use config::DocumentStore;
 use futures::Stream;
 use proto::v1::{DeskUpdate, NotLeader};
@@ -42,7 +43,7 @@ pub(crate) type DeskUpdateStream = Pin<Box<dyn Stream<Item = Result<DeskUpdate, 
 /// The result of scanning some of a tenant's agents, queues and calls for changes.
 struct ChangeScanResult {
     applied: u64,
-    tenant: String,
+    tenant: TenantName,
     sent: LiveUpdateCursor,
     changes: LiveUpdateChanges,
     has_more: bool,
@@ -125,7 +126,12 @@ impl LocalReplicaQueries {
             let mut changed = scan.changes.updates;
             if is_full_state || heartbeat_due || changed != DeskUpdate::default() {
                 if let Some(documents) = &documents {
-                    add_display_names(documents, &scan.tenant, &mut changed, scan.changes.callers);
+                    add_display_names(
+                        documents,
+                        scan.tenant.as_ref(),
+                        &mut changed,
+                        scan.changes.callers,
+                    );
                 }
                 let sent = DeskUpdate { whole: is_full_state, at_ms: now_us() / 1_000, ..changed };
                 (is_full_state, sent_at) = (false, Instant::now());
@@ -169,7 +175,7 @@ impl LocalReplicaQueries {
         let scan = self.read_local(shard, move |core| {
             let started = Instant::now();
             let applied = core.applied_index_of(tenant)?;
-            let name = core.tenants(shard)?.name(tenant).to_owned();
+            let name = core.tenants(shard)?.name(tenant).into_owned();
             let has_more = before != Some(applied)
                 && core.tenant(tenant)?.scan_desk_changes(&mut sent, ROWS_PER_SCAN, &mut changes);
             Some(ChangeScanResult {
@@ -196,14 +202,17 @@ fn is_same(one: &Option<Arc<DocumentStore>>, other: &Option<Arc<DocumentStore>>)
 /// The names come from the configuration.
 fn add_display_names(
     documents: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     update: &mut DeskUpdate,
     callers: Vec<Option<(&'static str, String)>>,
 ) {
-    let title = |kind: &str, name: &str| documents.title(kind, tenant, name).to_owned();
+    let title = |kind: &str, name: &str| documents.title(kind, tenant.wire_name(), name).to_owned();
     update.agents.iter_mut().for_each(|agent| agent.title = title("Agent", &agent.name));
     update.queues.iter_mut().for_each(|queue| queue.title = title("Queue", &queue.name));
-    update.messages.iter_mut().for_each(|message| tenant.clone_into(&mut message.tenant));
+    update
+        .messages
+        .iter_mut()
+        .for_each(|message| tenant.wire_name().clone_into(&mut message.tenant));
     for (call, known) in update.calls.iter_mut().zip(callers) {
         let is_outbound = call.direction == "outbound";
         if !is_outbound {

@@ -57,11 +57,13 @@ impl LocalReplicaQueries {
         let subject = stored_subject(&request.subject);
         let agent = Some(request.name.clone())
             .filter(|name| request.subject == "agent" && !name.is_empty());
+
         let no_leader = || StatsQueryError::NotLeader(NotLeader::default());
         let shard = self.owners.placement().shard_of(tenant).ok_or_else(no_leader)?;
         let seen = self.read_as_leader(shard, move |core| {
             let tenants = core.tenants(shard)?;
-            let (state, name) = (tenants.active(tenant)?, tenants.name(tenant).to_owned());
+            let state = tenants.active(tenant)?;
+            let name = tenants.name(tenant).wire_name().to_owned();
             let applied = core.host().status(shard)?.applied;
             let view = state.view_at(now_us() / 1_000);
             let rows =
@@ -71,6 +73,7 @@ impl LocalReplicaQueries {
         });
         let (current, is_large) =
             seen.await.map_err(StatsQueryError::NotLeader)?.ok_or_else(no_leader)?;
+
         let agent_totals = self.agent_totals.clone();
         let records = self.records.clone();
         // Read every shard that has hosted the tenant, because statistics from before a move stay

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use api_types::TenantName;
 use prometheus_client::{
     encoding::EncodeLabelSet,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
@@ -110,14 +111,14 @@ impl TenantCampaignGauges {
     /// Replaces the tenant's gauges.
     pub fn set(
         &mut self,
-        tenant: &str,
+        tenant: TenantName<&str>,
         lease: &CampaignLeaseResult,
         status: &[CampaignLiveStatus],
     ) {
         let names = status.iter().map(|it| &it.campaign);
         let names = names.chain(&lease.running).chain(&lease.paused_automatically);
         let label = |name: &String| CampaignLabel {
-            tenant_name: tenant.to_owned(),
+            tenant_name: tenant.display_name().to_owned(),
             campaign: name.clone(),
         };
         self.replace_labels(names.map(label).collect());

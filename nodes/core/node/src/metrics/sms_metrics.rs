@@ -61,9 +61,9 @@ impl SmsMetrics {
         self.ready.clear();
     }
 
-    /// Sets the gauges of a provider. `tenant` is empty for `main`.
-    pub fn set_provider(&self, tenant: &str, status: &SmsProviderStatus) {
-        let tenant_name = TenantName::new(tenant).display_name().to_owned();
+    /// Sets the gauges of a provider.
+    pub fn set_provider(&self, tenant: TenantName<&str>, status: &SmsProviderStatus) {
+        let tenant_name = tenant.display_name().to_owned();
         let label = ProviderLabel { tenant_name, provider: status.name.clone() };
         self.queued.get_or_create_owned(&label).set(gauge_value(status.queued));
         self.ready.get_or_create_owned(&label).set(i64::from(status.state == "ready"));

@@ -27,8 +27,8 @@ pub const MISSING_DEPENDENCIES: &str = "chat, SMS and e-mail conversations need 
 pub struct ConversationTenant {
     /// The tenant's number.
     pub number: u32,
-    /// The tenant's name in documents, which is empty for `main`.
-    pub name: String,
+    /// The tenant's name.
+    pub name: TenantName,
     /// The documents of all tenants.
     pub documents: Arc<DocumentStore>,
     /// The version of the configuration.
@@ -39,7 +39,7 @@ pub struct ConversationTenant {
 impl ConversationTenant {
     /// Returns one of the tenant's inboxes.
     pub fn inbox(&self, name: &str) -> Option<&Inbox> {
-        match &self.documents.find("Inbox", &self.name, name)?.kind {
+        match &self.documents.find("Inbox", self.name.wire_name(), name)?.kind {
             Some(Kind::Inbox(inbox)) => Some(inbox),
             _ => None,
         }
@@ -48,7 +48,7 @@ impl ConversationTenant {
     /// Returns the fields of a new message that follow from its inbox.
     pub fn new_message(&self, inbox: &Inbox) -> NewMessage {
         let queue = inbox.route.as_ref().map(|route| route.queue.clone()).unwrap_or_default();
-        let document = self.documents.find("Queue", &self.name, &queue);
+        let document = self.documents.find("Queue", self.name.wire_name(), &queue);
         let channel = match document.and_then(|document| document.kind.as_ref()) {
             Some(Kind::Queue(queue)) => queue.channel,
             _ => 0,
@@ -64,17 +64,18 @@ impl ConversationTenant {
     }
 
     fn context(&self, visibility: Option<HistoryVisibility>) -> ConversationTask {
-        let (tenant, subscriptions) = (self.name.clone(), self.subscriptions.clone());
+        let tenant = self.name.wire_name().to_owned();
+        let subscriptions = self.subscriptions.clone();
         ConversationTask { tenant, subscriptions, visibility, operation: None }
     }
 }
 
 impl ConversationHubs {
     /// Returns a tenant's configuration. Fails if the cluster version has no conversations.
-    pub async fn tenant(&self, name: &str) -> Result<ConversationTenant, Status> {
-        let name = TenantName::new(name).display_name().to_owned();
-        let missing = format!("there is no tenant {name:?}");
-        self.find_tenant(move |row| row.name == name)
+    pub async fn tenant(&self, name: TenantName<&str>) -> Result<ConversationTenant, Status> {
+        let missing = format!("there is no tenant {:?}", name.display_name());
+        let name = name.into_owned();
+        self.find_tenant(move |row| row.tenant_name() == name.as_ref())
             .await?
             .ok_or_else(|| Status::not_found(missing))
     }
@@ -91,13 +92,13 @@ impl ConversationHubs {
         let read = move |directory: &Directory| {
             directory.identity()?;
             let tenant = directory.tenants().find(|row| is_wanted(row)).map(|row| {
-                let name = row.tenant_name().wire_name().to_owned();
+                let name = row.tenant_name();
                 ConversationTenant {
                     number: row.number,
                     documents: Arc::clone(directory.document_store()),
                     version: directory.version(),
-                    subscriptions: subscriptions(directory, [name.as_str()]),
-                    name,
+                    subscriptions: subscriptions(directory, [name]),
+                    name: name.into_owned(),
                 }
             });
             Some((directory.cluster_version(), tenant))

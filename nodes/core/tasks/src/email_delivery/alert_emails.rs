@@ -69,7 +69,7 @@ impl AlertMailer {
         let read = move |directory: &Directory| {
             let row = directory.tenants().find(|row| row.number == tenant)?;
             let cluster = directory.identity()?.cluster.clone();
-            let name = row.tenant_name().wire_name().to_owned();
+            let name = row.tenant_name().into_owned();
             Some((cluster, name, Arc::clone(directory.document_store())))
         };
         let Some((cluster, tenant, documents)) =
@@ -85,20 +85,20 @@ impl AlertMailer {
                 true => ("Agent", &record.agent),
                 false => ("Queue", &record.queue),
             };
-            match documents.title(kind, &tenant, name) {
+            match documents.title(kind, tenant.wire_name(), name) {
                 "" => name.clone(),
                 title => title.to_owned(),
             }
         });
         let titles = titles.collect();
         let task = AlertEmail(AlertEmailTask {
-            language: documents.language_of(&tenant),
-            zone: documents.zone_of(&tenant),
-            public_url: documents.public_url_of(&tenant).unwrap_or_default(),
+            language: documents.language_of(tenant.wire_name()),
+            zone: documents.zone_of(tenant.wire_name()),
+            public_url: documents.public_url_of(tenant.wire_name()).unwrap_or_default(),
             email: Some(digest),
             titles,
             cluster,
-            tenant,
+            tenant: tenant.wire_name().to_owned(),
         });
         let time_limit = until.saturating_duration_since(Instant::now());
         self.dispatcher.run(TaskRequest::from(task).with_timeout(time_limit)).await

@@ -10,7 +10,10 @@ use std::{
 };
 
 use acd::tenant_limits::EMAIL_ATTEMPT_MS;
-use api_types::worker_tasks::{ReportEmail, TaskRequest};
+use api_types::{
+    TenantName,
+    worker_tasks::{ReportEmail, TaskRequest},
+};
 use config::{ConfigKey, DocumentKind, DocumentStore, ReportPeriod, ReportSchedule};
 use futures::{StreamExt as _, stream};
 use node::{
@@ -105,12 +108,11 @@ impl ReportMailer {
             deliveries.rows().filter(|delivery| !delivery.why.is_empty()).collect();
         self.metrics.reports_unsent(i64::try_from(unsent.len()).unwrap_or(i64::MAX));
         let failed = unsent.into_iter().filter(|delivery| delivery.state() != MailState::Waiting);
-        let failed: BTreeSet<_> = failed
-            .map(|delivery| ((delivery.tenant.clone(), delivery.report.clone()), delivery.day))
-            .collect();
+        let failed: BTreeSet<_> =
+            failed.map(|delivery| (report_key(delivery), delivery.day)).collect();
         for ((tenant, report), _) in failed.difference(logged) {
             tracing::warn!(
-                tenant,
+                tenant = tenant.display_name(),
                 report,
                 "a scheduled report did not reach all recipients; run `cordctl report list` for the cause"
             );
@@ -148,7 +150,9 @@ impl ReportMailer {
                 Err(why) => Err(WorkerTaskError::Temporary(why.clone())),
             });
             self.metrics.count(state);
-            let (tenant, report) = (&due.document.tenant, name_of(&due.document));
+
+            let tenant = TenantName::new(&due.document.tenant).display_name();
+            let report = name_of(&due.document);
             // The SMTP server's response may contain the recipient's address, so it is logged only
             // at debug level.
             tracing::debug!(tenant, report, why, "result of a scheduled report's delivery attempt");
@@ -238,7 +242,11 @@ impl ReportMailer {
 }
 
 /// The tenant and the name of a report.
-type ReportKey = (String, String);
+type ReportKey = (TenantName, String);
+
+fn report_key(delivery: &ReportMail) -> ReportKey {
+    (TenantName::new(&delivery.tenant).into_owned(), delivery.report.clone())
+}
 
 impl ReportSchedulingState {
     fn of(directory: &Directory) -> Self {
@@ -260,7 +268,7 @@ impl ReportSchedulingState {
         let Some(kind) = DocumentKind::from_name("Report") else { return Vec::new() };
         let mut last: Option<(ReportKey, Arc<Document>, ReportSchedule)> = None;
         for delivery in self.deliveries.rows() {
-            let report = (delivery.tenant.clone(), delivery.report.clone());
+            let report = report_key(delivery);
             // Deliveries are sorted by report, so a report's schedule is computed once and reused
             // for all its recipients.
             if last.as_ref().is_none_or(|(known, ..)| *known != report) {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use api_types::worker_tasks::StoreHistory;
+use api_types::{TenantName, worker_tasks::StoreHistory};
 use cluster_version::Feature;
 use history::ExportCursor;
 use node::{metrics::campaign_metrics::CampaignMetrics, record_backfill::fetch_next_chunk};
@@ -45,14 +45,16 @@ impl ExportEnvironment for ClusterEnvironment {
             records,
             follows_gap,
         };
+
         if !task.records.is_empty() {
-            let tenants: BTreeSet<String> =
-                task.records.iter().map(|record| record.tenant.clone()).collect();
+            let tenants = task.records.iter().map(|record| TenantName::new(&record.tenant));
+            let tenants: BTreeSet<_> = tenants.map(TenantName::into_owned).collect();
             let found = self.export.shards.queries().read_local_directory(move |directory| {
-                subscriptions(directory, tenants.iter().map(String::as_str))
+                subscriptions(directory, tenants.iter().map(TenantName::as_ref))
             });
             task.subscriptions = found.await.ok_or("the shard's leader is overloaded")?;
         }
+
         if follows_gap {
             // The gap suspends the tenants that wait for records, so each must know its rewind.
             let HistoryExport { shards, dispatcher, .. } = &self.export;

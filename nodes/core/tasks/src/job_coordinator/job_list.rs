@@ -5,6 +5,7 @@ use std::{
     hash::{DefaultHasher, Hash as _, Hasher as _},
 };
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use node::directory::{Directory, document_tenant};
 use prost::Message;
@@ -13,55 +14,62 @@ use proto::v1::{JobSchedule, RecordingKey, ScheduledJob, ScheduledJobKind as Kin
 use crate::{quality_documents::tenants_with_rules, sms_delivery::SmsTenant};
 
 /// Returns all jobs. The tenants in `sampled` get a sampling job even if they have no rules.
-pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<String>) -> JobSchedule {
+pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>) -> JobSchedule {
     let documents = directory.document_store();
     let cluster_version = directory.cluster_version();
     let mut jobs = Vec::new();
-    let mut add = |kind: Kind, tenant: &str, revision: u64| {
-        let tenant = tenant.to_owned();
+    let mut add = |kind: Kind, tenant: Option<TenantName<&str>>, revision: u64| {
+        let tenant = tenant.map_or("", |tenant| tenant.display_name()).to_owned();
         jobs.push(ScheduledJob { kind: kind.into(), tenant, name: String::new(), revision });
     };
 
     // These jobs cover all tenants, and ask the database where there is work.
-    add(Kind::Transcription, "", 0);
-    add(Kind::TranscriptExpiry, "", 0);
-    add(Kind::WebhookCleanup, "", 0);
+    add(Kind::Transcription, None, 0);
+    add(Kind::TranscriptExpiry, None, 0);
+    add(Kind::WebhookCleanup, None, 0);
     if directory.has_webhooks() {
-        add(Kind::WebhookDelivery, "", 0);
+        add(Kind::WebhookDelivery, None, 0);
     }
     if directory.has_recording_keys() {
-        add(Kind::RecordingProcessing, "", 0);
+        add(Kind::RecordingProcessing, None, 0);
     }
 
     if Feature::Conversations.is_enabled(cluster_version) {
         let mut periods = DefaultHasher::new();
-        history_retention_days(directory).for_each(|period| period.hash(&mut periods));
-        add(Kind::MessageCleanup, "", periods.finish());
+        history_retention_days(directory)
+            .for_each(|(tenant, days)| (tenant.display_name(), days).hash(&mut periods));
+        add(Kind::MessageCleanup, None, periods.finish());
     }
 
     for (tenant, days) in history_retention_days(directory) {
-        add(Kind::HistoryRetention, tenant, days.into());
+        add(Kind::HistoryRetention, Some(tenant), days.into());
     }
     for (tenant, row) in directory.recording_keys() {
-        add(Kind::RecordingRetention, tenant, hash(&[config::retention_policy(documents, tenant)]));
+        let policy = config::retention_policy(documents, tenant.wire_name());
+        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]));
         if row.keys.len() > 1 {
-            add(Kind::RecordingKeyRotation, tenant, key_revision(&row.keys));
+            add(Kind::RecordingKeyRotation, Some(tenant), key_revision(&row.keys));
         }
         if Feature::DatabaseJournal.is_enabled(cluster_version) {
-            add(Kind::RecordingManifests, tenant, key_revision(&row.keys));
+            add(Kind::RecordingManifests, Some(tenant), key_revision(&row.keys));
         }
     }
     for tenant in SmsTenant::names(directory) {
-        add(Kind::SmsOutbox, tenant, 0);
+        add(Kind::SmsOutbox, Some(tenant), 0);
     }
 
-    let with_rules: BTreeSet<&str> = tenants_with_rules(documents).collect();
-    sampled.extend(with_rules.iter().map(|tenant| (*tenant).to_owned()));
-    for tenant in &sampled {
-        add(Kind::EvaluationSampling, tenant, with_rules.contains(tenant.as_str()).into());
+    let with_rules: BTreeSet<TenantName<&str>> = tenants_with_rules(documents).collect();
+    sampled.extend(with_rules.iter().map(|tenant| tenant.into_owned()));
+    for tenant in sampled.iter().map(TenantName::as_ref) {
+        add(Kind::EvaluationSampling, Some(tenant), with_rules.contains(&tenant).into());
     }
     jobs.extend(super::mailboxes::jobs(documents));
     JobSchedule { jobs, cluster_version, checked_at_us: 0 }
+}
+
+/// Returns a job's tenant, or `None` if the job covers all tenants.
+pub(super) fn tenant_of(job: &ScheduledJob) -> Option<TenantName<&str>> {
+    (!job.tenant.is_empty()).then(|| TenantName::new(&job.tenant))
 }
 
 /// Returns true for the sampling job of a tenant that has rules.
@@ -75,7 +83,9 @@ pub(super) fn key_revision(keys: &[RecordingKey]) -> u64 {
 }
 
 /// Returns the tenants whose history expires, each with its retention period.
-pub(super) fn history_retention_days(directory: &Directory) -> impl Iterator<Item = (&str, u32)> {
+pub(super) fn history_retention_days(
+    directory: &Directory,
+) -> impl Iterator<Item = (TenantName<&str>, u32)> {
     let centres = directory.document_store().of_kind_named("Centre");
     centres.filter_map(|centre| match &centre.kind {
         Some(document::Kind::Centre(settings)) if settings.history_retention_days > 0 => {

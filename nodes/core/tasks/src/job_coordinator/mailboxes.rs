@@ -31,7 +31,7 @@ pub(super) fn jobs(documents: &DocumentStore) -> Vec<ScheduledJob> {
         {
             jobs.extend([Kind::MailboxImport, Kind::MailboxDelivery].map(|kind| ScheduledJob {
                 kind: kind.into(),
-                tenant: document_tenant(document).to_owned(),
+                tenant: document_tenant(document).display_name().to_owned(),
                 name: inbox.name.clone(),
                 revision: 0,
             }));
@@ -51,7 +51,8 @@ impl JobCoordinator {
         let mut context = contexts.request_context(mailbox.tenant_number, Vec::new()).await?;
         // The worker reports a missing secret as a failure of the server that needs it.
         for (name, access) in mailbox.secrets {
-            let value = contexts.secret(&mailbox.operation.tenant, &name, access).await;
+            let value =
+                contexts.secret(TenantName::new(&mailbox.operation.tenant), &name, access).await;
             context.secrets.extend(value.map(|value| (name, value)));
         }
         Ok(Some(MailboxTask { operation: Some(mailbox.operation), context: Some(context) }))
@@ -80,9 +81,8 @@ impl JobCoordinator {
 }
 
 fn mailbox_config(directory: &Directory, job: &ScheduledJob) -> Option<MailboxConfig> {
-    let tenant_name = TenantName::new(job.tenant.as_str());
-    let tenant = tenant_name.wire_name();
-    let found = directory.document_store().find("Inbox", tenant, &job.name)?;
+    let tenant = super::job_list::tenant_of(job)?;
+    let found = directory.document_store().find("Inbox", tenant.wire_name(), &job.name)?;
     let Some(document::Kind::Inbox(inbox)) = &found.kind else { return None };
     let mut settings = inbox.email.clone()?;
     api_types::fill_defaults(&mut settings);
@@ -91,15 +91,15 @@ fn mailbox_config(directory: &Directory, job: &ScheduledJob) -> Option<MailboxCo
         if job.kind() == Kind::MailboxImport { MailProtocol::Imap } else { MailProtocol::Smtp };
     let secrets = config::inbox_secrets(inbox).into_iter();
     Some(MailboxConfig {
-        tenant_number: directory.tenants().find(|row| row.name == job.tenant)?.number,
+        tenant_number: directory.tenants().find(|row| row.tenant_name() == tenant)?.number,
         secrets: secrets
             .map(|(_, name)| (name.to_owned(), directory.secret(tenant, name)))
             .collect(),
         operation: MailboxOperation {
             protocol: protocol.into(),
-            tenant: tenant.to_owned(),
+            tenant: tenant.wire_name().to_owned(),
             inbox: job.name.clone(),
-            created_ms: directory.inbox_creation_time(tenant_name, &job.name)?,
+            created_ms: directory.inbox_creation_time(tenant, &job.name)?,
             settings: Some(settings),
             queue: inbox.route.as_ref()?.queue.clone(),
             subscriptions: subscriptions(directory, [tenant]),

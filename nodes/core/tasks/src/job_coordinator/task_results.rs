@@ -2,6 +2,7 @@
 
 use std::{fmt::Display, time::Duration};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use node::{directory::Directory, monotonic_clock::now_us, task_dispatcher::WorkerTaskError};
 use proto::v1::{
@@ -30,15 +31,17 @@ impl JobCoordinator {
             Some(Output::WebhookResult(result)) => self.record_webhooks(job, result.kind).await,
             Some(Output::MailboxResult(result)) => self.record_mailbox(job, &result),
             Some(Output::SmsResult(result)) => {
-                if let Some(sms_result::Kind::Status(status)) = result.kind {
-                    self.sms.record(&job.tenant, status).await;
+                if let Some(sms_result::Kind::Status(status)) = result.kind
+                    && let Some(tenant) = job_list::tenant_of(job)
+                {
+                    self.sms.record(tenant, status).await;
                 }
             }
             Some(Output::QualityResult(result))
                 if result.reply == Some(quality_result::Reply::HasMore(false))
                     && !job_list::has_sampling_rules(job) =>
             {
-                self.state().sampled_tenants.remove(&job.tenant);
+                self.state().sampled_tenants.remove(&TenantName::new(&job.tenant).into_owned());
             }
             _ => {}
         }
@@ -58,7 +61,7 @@ impl JobCoordinator {
             Kind::RecordingKeyRotation => recordings.count_failures("rewrap", count),
             Kind::RecordingManifests => recordings.count_failures("manifests", count),
             Kind::Transcription => _ = self.metrics.transcripts.failures.inc_by(count),
-            Kind::SmsOutbox => self.sms.record_failure(&job.tenant),
+            Kind::SmsOutbox => self.sms.record_failure(TenantName::new(&job.tenant)),
             _ => {}
         }
 
@@ -90,7 +93,7 @@ impl JobCoordinator {
         // A result for earlier keys changes nothing, because the job then has a new revision.
         let tenant = || {
             self.read(job, |directory, job| {
-                let tenant = directory.recording_tenant(&job.tenant)?;
+                let tenant = directory.recording_tenant(job_list::tenant_of(job)?)?;
                 (job.revision == job_list::key_revision(&tenant.keys)).then_some(tenant)
             })
         };
@@ -103,7 +106,11 @@ impl JobCoordinator {
                 let Some(tenant) = tenant else { return Ok(()) };
                 let version = tenant.active_version();
                 self.recordings.commit(&tenant, Change::FinishRotation(version)).await?;
-                tracing::info!(tenant = tenant.name, version, "rotated the recording key");
+                tracing::info!(
+                    tenant = tenant.name.display_name(),
+                    version,
+                    "rotated the recording key"
+                );
             }
             // The recording store can have keys that a restore of the cluster has lost.
             Kind::RecordingManifests if !result.keys.is_empty() => {
@@ -161,15 +168,17 @@ impl JobCoordinator {
     async fn record_webhooks(&self, job: &ScheduledJob, result: Option<webhook_result::Kind>) {
         match result {
             Some(webhook_result::Kind::Attempts(attempts)) => {
+                let tenant = TenantName::new(&job.tenant);
                 self.metrics.webhooks.count(&attempts);
                 if !attempts.last_error.is_empty() {
                     self.record_failure(job, attempts.failed, &attempts.last_error);
-                    self.webhooks.record_attempt(&job.tenant, &job.name, &attempts.last_error);
+                    self.webhooks.record_attempt(tenant, &job.name, &attempts.last_error);
                 }
                 if attempts.succeeded > 0 {
-                    self.webhooks.record_attempt(&job.tenant, &job.name, "");
+                    self.webhooks.record_attempt(tenant, &job.name, "");
                 }
             }
+
             // The outbox also lists deleted webhooks until their rows are cleaned up.
             Some(webhook_result::Kind::Webhooks(mut list))
                 if job.kind() == Kind::WebhookCleanup =>

@@ -40,18 +40,20 @@ impl JobCoordinator {
                 self.read(job, |it, job| recording_task(it, job, task)).await.map(Kind::Recording)
             }
             Some(Kind::Transcription(task)) => {
-                self.transcriptions.add_settings(&job.tenant, task).await.map(Kind::Transcription)
+                let tenant = job_list::tenant_of(job);
+                self.transcriptions.add_settings(tenant, task).await.map(Kind::Transcription)
             }
             Some(Kind::Webhook(task)) => self.webhook_task(job, task).await?.map(Kind::Webhook),
             Some(Kind::Sms(_)) => {
-                self.sms.next_poll(&job.tenant).await?.map(|it| Kind::Sms(it.into()))
+                let Some(tenant) = job_list::tenant_of(job) else { return Ok(None) };
+                self.sms.next_poll(tenant).await?.map(|it| Kind::Sms(it.into()))
             }
             Some(Kind::Mailbox(_)) => {
                 self.mailbox_task(job).await?.map(|it| Kind::Mailbox(it.into()))
             }
             Some(Kind::Quality(_)) => {
                 let documents = self.read(job, |it, _| Some(Arc::clone(it.document_store()))).await;
-                let tenant = TenantName::new(&job.tenant).wire_name();
+                let tenant = TenantName::new(&job.tenant);
                 let task =
                     documents.map(|it| evaluation_sampling::task(&it, tenant, now_us() / 1_000));
                 task.map(|task| Kind::Quality(task.into()))
@@ -82,8 +84,7 @@ impl JobCoordinator {
             return Ok(operation.map(|it| WebhookTask { webhook: None, operation: Some(it) }));
         };
 
-        let found = self
-            .read(job, |it, job| it.webhook(TenantName::new(&job.tenant).wire_name(), &job.name));
+        let found = self.read(job, |it, job| it.webhook(TenantName::new(&job.tenant), &job.name));
         let Some(webhook) = found.await else { return Ok(None) };
         let endpoint = self.webhooks.endpoint(&webhook, requested.sending_ms).await?;
         let operation = Some(webhook_task::Operation::Deliver(endpoint));
@@ -92,7 +93,8 @@ impl JobCoordinator {
 }
 
 fn history_expiry(directory: &Directory, job: &ScheduledJob) -> Option<ExpireHistoryTask> {
-    let (_, days) = job_list::history_retention_days(directory).find(|it| it.0 == job.tenant)?;
+    let tenant = job_list::tenant_of(job)?;
+    let (_, days) = job_list::history_retention_days(directory).find(|it| it.0 == tenant)?;
     Some(ExpireHistoryTask {
         before_ms_by_tenant: [(job.tenant.clone(), days_ago_ms(days))].into(),
     })
@@ -101,7 +103,8 @@ fn history_expiry(directory: &Directory, job: &ScheduledJob) -> Option<ExpireHis
 /// Conversations expire with the history.
 fn message_cleanup(directory: &Directory) -> ConversationTask {
     let periods = job_list::history_retention_days(directory);
-    let limits = periods.map(|(tenant, days)| (tenant.to_owned(), days_ago_ms(days)));
+    let limits =
+        periods.map(|(tenant, days)| (tenant.display_name().to_owned(), days_ago_ms(days)));
     let cleanup = MessageCleanup { before_ms_by_tenant: limits.collect() };
     let operation = Some(conversation_task::Operation::CleanUp(cleanup));
     ConversationTask { operation, ..ConversationTask::default() }
@@ -116,8 +119,9 @@ fn recording_task(
     job: &ScheduledJob,
     requested: RecordingTask,
 ) -> Option<RecordingTask> {
+    let name = job_list::tenant_of(job)?;
     // The database can know tenants of an earlier cluster, whose keys this one does not have.
-    let tenant = directory.recording_tenant(&job.tenant)?;
+    let tenant = directory.recording_tenant(name)?;
 
     // A round must use the same keys throughout, so a change of keys makes it start again.
     let depends_on_keys = matches!(
@@ -130,20 +134,20 @@ fn recording_task(
 
     let mut operation = requested.operation?;
     if let recording_task::Operation::Expire(batch) = &mut operation {
-        let policy = directory.retention_policy(&job.tenant, now_us() / 1_000);
-        let rules = config::recording_expiry(directory.document_store(), &job.tenant, &policy);
+        let policy = directory.retention_policy(name, now_us() / 1_000);
+        let rules = config::recording_expiry(directory.document_store(), name.wire_name(), &policy);
         *batch = RecordingExpiry { cursor: std::mem::take(&mut batch.cursor), ..rules };
     }
-    let subscriptions = subscriptions(directory, [TenantName::new(&job.tenant).wire_name()]);
+    let subscriptions = subscriptions(directory, [name]);
     Some(RecordingTask {
         operation: Some(operation),
-        keeps_codec: keeps_codec(directory, &job.tenant),
+        keeps_codec: keeps_codec(directory, name),
         ..task_for(&tenant, subscriptions)
     })
 }
 
 /// Returns whether a tenant's Centre asks for recordings in the call's own codec.
-fn keeps_codec(directory: &Directory, tenant: &str) -> bool {
+fn keeps_codec(directory: &Directory, tenant: TenantName<&str>) -> bool {
     documents_of(directory.document_store(), "Centre", tenant).any(|kind| {
         matches!(kind, document::Kind::Centre(it) if it.recording_format() == RecordingFormat::Original)
     })
@@ -261,7 +265,8 @@ mod tests {
         let documents = vec![tenant("acme"), centre("", 0), Document { kind, ..centre("acme", 0) }];
         put(&mut directory, documents);
 
-        assert!(keeps_codec(&directory, "acme") && !keeps_codec(&directory, "main"));
+        assert!(keeps_codec(&directory, TenantName::new("acme")));
+        assert!(!keeps_codec(&directory, TenantName::DEFAULT));
     }
 
     #[test]

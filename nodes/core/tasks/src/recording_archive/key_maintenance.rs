@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use config::DocumentStore;
 use node::{
     directory::{Directory, RecordingTenant, document_tenant},
@@ -36,7 +37,7 @@ pub(crate) struct KeyMaintenance {
 struct MasterKeyUse {
     /// One tenant with one version that the master key encrypts.
     sample: RecordingTenant,
-    tenants: BTreeSet<String>,
+    tenants: BTreeSet<TenantName>,
 }
 
 impl KeyMaintenance {
@@ -54,7 +55,7 @@ impl KeyMaintenance {
             if has_worker {
                 let changed = move |directory: &Directory| {
                     (directory.version() != scanned_version).then(|| {
-                        let keys = directory.recording_keys().map(|(name, _)| name.to_owned());
+                        let keys = directory.recording_keys().map(|(name, _)| name.into_owned());
                         let documents = Arc::clone(directory.document_store());
                         (directory.version(), documents, keys.collect::<BTreeSet<_>>())
                     })
@@ -81,23 +82,26 @@ impl KeyMaintenance {
     }
 
     /// Removes the tenants that have a key now, and returns for how many this node has failed.
-    async fn create_first_keys(&mut self, tenants: &mut BTreeSet<String>) -> u64 {
+    async fn create_first_keys(&mut self, tenants: &mut BTreeSet<TenantName>) -> u64 {
         if tenants.is_empty() {
             return 0;
         }
         let mut remaining = std::mem::take(tenants);
         let (fallback, queries) = (remaining.clone(), self.tasks.shards.queries());
         let remove_done = move |directory: &Directory| {
-            directory.recording_keys().for_each(|(name, _)| _ = remaining.remove(name));
+            directory
+                .recording_keys()
+                .for_each(|(name, _)| _ = remaining.remove(&name.into_owned()));
             remaining
         };
         *tenants = queries.read_local_directory(remove_done).await.unwrap_or(fallback);
         let mut failed = 0;
         for name in &*tenants {
-            let Some(tenant) = self.tasks.tenant_as_leader(name).await else { break };
+            let Some(tenant) = self.tasks.tenant_as_leader(name.as_ref()).await else { break };
             if !tenant.keys.is_empty() {
                 continue;
             }
+            let name = name.display_name();
             match self.tasks.add_key(&tenant).await {
                 Ok(_) => tracing::info!(tenant = name, "created the tenant's recording key"),
                 Err(error) => {
@@ -138,7 +142,7 @@ struct RecordingTenants {
     /// The configuration that was counted.
     documents: Arc<DocumentStore>,
     /// The number of such documents, by tenant.
-    counts: BTreeMap<String, usize>,
+    counts: BTreeMap<TenantName, usize>,
 }
 
 impl RecordingTenants {
@@ -150,10 +154,10 @@ impl RecordingTenants {
         };
         for (_, before, after) in documents.changes_since(&self.documents) {
             if let Some(before) = before.filter(records) {
-                counts.entry(document_tenant(before).to_owned()).and_modify(|count| *count -= 1);
+                counts.entry(document_tenant(before).into_owned()).and_modify(|count| *count -= 1);
             }
             if let Some(after) = after.filter(records) {
-                *counts.entry(document_tenant(after).to_owned()).or_default() += 1;
+                *counts.entry(document_tenant(after).into_owned()).or_default() += 1;
             }
         }
         counts.retain(|_, count| *count > 0);
@@ -165,15 +169,13 @@ fn master_keys(directory: &Directory) -> Vec<MasterKeyUse> {
     let mut uses = BTreeMap::<&str, MasterKeyUse>::new();
     for (name, row) in directory.recording_keys() {
         let first_use = |key: &RecordingKey| {
-            let (name, keys) = (name.to_owned(), vec![key.clone()]);
+            let (name, keys) = (name.into_owned(), vec![key.clone()]);
             let sample = RecordingTenant { name, number: row.tenant, keys, rewrapped_version: 0 };
             MasterKeyUse { sample, tenants: BTreeSet::new() }
         };
         for key in &row.keys {
             let used = uses.entry(&key.master_key_id).or_insert_with(|| first_use(key));
-            if !used.tenants.contains(name) {
-                used.tenants.insert(name.to_owned());
-            }
+            used.tenants.insert(name.into_owned());
         }
     }
     uses.into_values().collect()

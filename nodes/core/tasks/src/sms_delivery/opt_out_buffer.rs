@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use api_types::{TenantName, sms::is_answered_by_provider, worker_tasks::sms};
+use api_types::{sms::is_answered_by_provider, worker_tasks::sms};
 use cluster_version::Feature;
 use node::{directory::Directory, task_dispatcher::WorkerTaskError};
 use proto::v1::{
@@ -58,7 +58,7 @@ impl SmsTasks {
         let opted_out = (buffered.intent() == SmsIntent::OptOut).then(|| buffered.from.clone());
         let written = self.write_buffer(tenant, journal_write::Kind::BufferSms(buffered)).await;
         if let Err(error) = &written {
-            let tenant = TenantName::new(&tenant.name).display_name();
+            let tenant = tenant.name.display_name();
             self.contexts.log_throttled(&format!("sms buffer {tenant}"), || {
                 tracing::error!(tenant, %error, "refused an SMS reply that may be an opt-out");
             });
@@ -98,7 +98,7 @@ impl SmsTasks {
         let database = self.shards.queries().read_local_directory(read).await.flatten();
         let write = JournalWrite {
             database: database.unwrap_or_default(),
-            tenant: TenantName::new(&tenant.name).display_name().to_owned(),
+            tenant: tenant.name.display_name().to_owned(),
             kind: Some(change),
         };
         let entry = directory_entry::Kind::WriteJournal(write);

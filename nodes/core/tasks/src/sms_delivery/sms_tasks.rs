@@ -30,8 +30,8 @@ pub struct SmsTasks {
 
 /// A tenant's SMS configuration at one moment.
 pub struct SmsTenant {
-    /// The tenant's name in records, which is empty for `main`.
-    pub(crate) name: String,
+    /// The tenant's name.
+    pub(crate) name: TenantName,
     /// The tenant's number.
     pub number: u32,
     /// The country whose national numbers the tenant uses.
@@ -74,7 +74,7 @@ impl SmsTasks {
         let mut secrets = BTreeMap::new();
         for (_, name) in config::sms_secrets(provider) {
             let Some(value) = self.secret(tenant, name).await else {
-                let flag = match tenant.name.as_str() {
+                let flag = match tenant.name.wire_name() {
                     "" => String::new(),
                     tenant => format!("--tenant {tenant} "),
                 };
@@ -90,35 +90,36 @@ impl SmsTasks {
     /// Returns the value of one of a tenant's secrets.
     pub async fn secret(&self, tenant: &SmsTenant, name: &str) -> Option<String> {
         let (owner, secret) = (tenant.name.clone(), name.to_owned());
-        let read = move |directory: &Directory| directory.secret(&owner, &secret);
+        let read = move |directory: &Directory| directory.secret(owner.as_ref(), &secret);
         let access = self.shards.queries().read_local_directory(read).await?;
-        self.contexts.secret(&tenant.name, name, access).await
+        self.contexts.secret(tenant.name.as_ref(), name, access).await
     }
 }
 
 impl SmsTenant {
     /// Reads a tenant's SMS configuration.
     pub fn of(directory: &Directory, row: &TenantRow) -> Self {
-        let name = row.tenant_name().wire_name().to_owned();
-        let documents = sms_documents(directory).filter(|it| it.tenant == name).cloned().collect();
+        let name = row.tenant_name();
+        let documents =
+            sms_documents(directory).filter(|it| it.tenant == name.wire_name()).cloned().collect();
         let buffered = directory.journal().buffered_sms(&row.name).take(BATCH_REPLIES_MAX);
         Self {
-            foreign_senders: foreign_senders(directory, &name),
-            inboxes: inboxes(directory, &name),
+            foreign_senders: foreign_senders(directory, name),
+            inboxes: inboxes(directory, name),
             number: row.number,
             cluster_version: directory.cluster_version(),
             buffered: buffered.cloned().collect(),
-            country: directory.document_store().country_of(&name),
-            webhooks: subscriptions(directory, [name.as_str()]),
+            country: directory.document_store().country_of(name.wire_name()),
+            webhooks: subscriptions(directory, [name]),
             documents,
-            name,
+            name: name.into_owned(),
         }
     }
 
     /// Returns the context for an operation on the tenant's messages.
     pub(super) fn context(&self, visibility: Option<HistoryVisibility>) -> SmsTask {
         let operation = SmsOperation {
-            tenant: self.name.clone(),
+            tenant: self.name.wire_name().to_owned(),
             subscriptions: self.webhooks.clone(),
             kind: None,
             visibility,
@@ -128,12 +129,11 @@ impl SmsTenant {
     }
 
     /// Returns the names of the tenants that have a provider, a template or buffered replies.
-    pub(crate) fn names(directory: &Directory) -> impl Iterator<Item = &str> {
-        let configured =
-            sms_documents(directory).map(|it| TenantName::new(&it.tenant).display_name());
-        let names: BTreeSet<&str> =
-            configured.chain(directory.journal().tenants_with_buffered_sms()).collect();
-        directory.tenants().map(|row| row.name.as_str()).filter(move |name| names.contains(name))
+    pub(crate) fn names(directory: &Directory) -> impl Iterator<Item = TenantName<&str>> {
+        let configured = sms_documents(directory).map(|it| TenantName::new(&it.tenant));
+        let buffering = directory.journal().tenants_with_buffered_sms().map(TenantName::new);
+        let names: BTreeSet<_> = configured.chain(buffering).collect();
+        directory.tenants().map(TenantRow::tenant_name).filter(move |name| names.contains(name))
     }
 
     /// Returns the providers with their defaults filled in. The default provider comes first.
@@ -177,21 +177,24 @@ impl SmsTenant {
     }
 }
 
-fn foreign_senders(directory: &Directory, tenant: &str) -> BTreeSet<String> {
-    let documents = sms_documents(directory).filter(|document| document.tenant == tenant);
+fn foreign_senders(directory: &Directory, tenant: TenantName<&str>) -> BTreeSet<String> {
+    let documents =
+        sms_documents(directory).filter(|document| document.tenant == tenant.wire_name());
     let foreign = documents.filter_map(|document| match &document.kind {
-        Some(document::Kind::SmsProvider(provider)) => {
-            config::is_another_tenants_number(directory.document_store(), tenant, &provider.sender)
-                .then(|| provider.name.clone())
-        }
+        Some(document::Kind::SmsProvider(provider)) => config::is_another_tenants_number(
+            directory.document_store(),
+            tenant.wire_name(),
+            &provider.sender,
+        )
+        .then(|| provider.name.clone()),
         _ => None,
     });
     foreign.collect()
 }
 
-fn inboxes(directory: &Directory, tenant: &str) -> Vec<Inbox> {
+fn inboxes(directory: &Directory, tenant: TenantName<&str>) -> Vec<Inbox> {
     let documents = directory.document_store().of_kind_named("Inbox");
-    let own = documents.filter(|document| document.tenant == tenant);
+    let own = documents.filter(|document| document.tenant == tenant.wire_name());
     let with_provider = own.filter_map(|document| match &document.kind {
         Some(document::Kind::Inbox(inbox)) if inbox.r#type() == InboxType::Sms => {
             Some(Inbox::clone(inbox))

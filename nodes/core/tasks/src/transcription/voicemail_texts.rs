@@ -71,7 +71,7 @@ impl VoicemailText {
         let number = self.tenant;
         let read = move |directory: &Directory| {
             let tenant = directory.tenants().find(|row| row.number == number)?;
-            Some(settings(directory.document_store(), &tenant.name))
+            Some(settings(directory.document_store(), tenant.tenant_name()))
         };
         let queries = tasks.audio_store.shards.queries();
         let mut task = queries.read_local_directory(read).await??;

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use acd::tenant_limits::NO_ANSWER_SECONDS_DEFAULT;
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::{DocumentStore, limits::RING_SECONDS};
 use node::{rbac::requester_name, shard_router::ELECTION_WAIT};
@@ -30,10 +31,10 @@ pub(super) async fn get(
     admin: &AdminService,
     request: Request<GetMobileForwardingRequest>,
 ) -> Result<Response<MobileForwarding>, Status> {
-    let (tenant, shards) = (TenantScope::wire_name_of(&request)?, &admin.querier.shards);
+    let (tenant, shards) = (TenantScope::tenant_of(&request)?, &admin.querier.shards);
     require_cluster_feature(shards, MOBILE_FORWARDING).await?;
     let local = |request: GetMobileForwardingRequest| async move {
-        describe(&*local_documents(admin).await?, &tenant, &request.name).map(Response::new)
+        describe(&*local_documents(admin).await?, tenant.as_ref(), &request.name).map(Response::new)
     };
     let remote = |channel: Channel, request| async move {
         AgentsClient::new(channel).get_mobile_forwarding(request).await
@@ -48,12 +49,12 @@ pub(super) async fn set(
     request.get_mut().by = requester_name(&request, &request.get_ref().by);
     let number = api_types::strip_formatting(request.get_ref().number.trim());
     request.get_mut().number = number.replace(['-', '.'], "");
-    let (tenant, shards) = (TenantScope::wire_name_of(&request)?, &admin.querier.shards);
+    let (tenant, shards) = (TenantScope::tenant_of(&request)?, &admin.querier.shards);
     require_cluster_feature(shards, MOBILE_FORWARDING).await?;
     let local = |request: SetMobileForwardingRequest| async move {
-        check(&*local_documents(admin).await?, &tenant, &request)?;
-        commit(admin, &tenant, &request).await?;
-        describe(&*local_documents(admin).await?, &tenant, &request.name).map(Response::new)
+        check(&*local_documents(admin).await?, tenant.as_ref(), &request)?;
+        commit(admin, tenant.as_ref(), &request).await?;
+        describe(&*local_documents(admin).await?, tenant.as_ref(), &request.name).map(Response::new)
     };
     let remote = |channel: Channel, request| async move {
         AgentsClient::new(channel).set_mobile_forwarding(request).await
@@ -63,7 +64,7 @@ pub(super) async fn set(
 
 fn check(
     documents: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     request: &SetMobileForwardingRequest,
 ) -> Result<(), Status> {
     let is_permitted = is_permitted(documents, tenant, &request.name, &request.number)?;
@@ -86,19 +87,19 @@ fn check(
 
 async fn commit(
     admin: &AdminService,
-    tenant: &str,
+    tenant: TenantName<&str>,
     request: &SetMobileForwardingRequest,
 ) -> Result<(), Status> {
     let mut retries = 0;
     let reply = loop {
         let (by, note) = (request.by.clone(), "changed forwarding to a mobile".to_owned());
         let options = ConfigChangeOptions { by, note, ..ConfigChangeOptions::default() };
-        let (tenant, request) = (tenant.to_owned(), request.clone());
+        let (tenant, request) = (tenant.into_owned(), request.clone());
         let plan = move |current: &CurrentConfig| {
             config::plan_mobile_forwarding(
                 &current.documents,
                 current.cluster_version,
-                &tenant,
+                tenant.wire_name(),
                 &request,
             )
         };
@@ -115,14 +116,15 @@ async fn commit(
 
 fn describe(
     documents: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     agent: &str,
 ) -> Result<MobileForwarding, Status> {
     let none = Forwarding::default();
-    let forwarding = match documents.forwarding_of(tenant, agent).and_then(|it| it.kind.as_ref()) {
-        Some(Kind::Forwarding(forwarding)) => forwarding,
-        _ => &none,
-    };
+    let forwarding =
+        match documents.forwarding_of(tenant.wire_name(), agent).and_then(|it| it.kind.as_ref()) {
+            Some(Kind::Forwarding(forwarding)) => forwarding,
+            _ => &none,
+        };
     Ok(MobileForwarding {
         name: agent.to_owned(),
         number: forwarding.mobile.clone(),
@@ -138,18 +140,18 @@ fn describe(
 /// Returns true if the agent may forward calls to `number`, or to some number if it is empty.
 fn is_permitted(
     documents: &DocumentStore,
-    tenant: &str,
+    tenant: TenantName<&str>,
     agent: &str,
     number: &str,
 ) -> Result<bool, Status> {
-    let stored = documents.find("Agent", tenant, agent);
+    let stored = documents.find("Agent", tenant.wire_name(), agent);
     let stored = stored.ok_or_else(|| not_found_status("agent", agent, "agent list"))?;
     let effective = config::effective_document(documents, &Arc::new(stored.clone()));
     let Some(Kind::Agent(agent)) = &effective.kind else { return Ok(false) };
     if number.is_empty() {
         return Ok(!agent.calls_out.is_empty());
     }
-    Ok(match documents.centre_of(tenant).and_then(|it| it.kind.as_ref()) {
+    Ok(match documents.centre_of(tenant.wire_name()).and_then(|it| it.kind.as_ref()) {
         Some(Kind::Centre(centre)) => acd::may_forward_to(centre, &agent.calls_out, number),
         _ => acd::may_forward_to(&Centre::default(), &agent.calls_out, number),
     })

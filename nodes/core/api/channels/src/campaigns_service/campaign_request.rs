@@ -50,13 +50,15 @@ impl<'a> CampaignRequest<'a> {
             None => rbac::requester_name(&request, ""),
         };
         let message = request.into_inner();
-        let tenant = scope.tenant_or_default().display_name().to_owned();
+        let tenant = scope.tenant_or_default().into_owned();
         let read = move |directory: &Directory| {
-            TenantCampaignConfig::read(directory, |row| row.name == tenant).ok_or(tenant)
+            TenantCampaignConfig::read(directory, |row| row.tenant_name() == tenant.as_ref())
+                .ok_or(tenant)
         };
         let config = service.querier.shards.queries().read_local_directory(read).await;
         let config = config.ok_or_else(not_loaded_status)?;
-        let config = config.map_err(|tenant| not_found_status("tenant", &tenant, "tenant list"))?;
+        let config = config
+            .map_err(|tenant| not_found_status("tenant", tenant.display_name(), "tenant list"))?;
         let mut campaigns = config.campaigns();
         // An agent can only schedule callbacks, and the worker limits those to their own calls.
         if !matches!(access, TenantAccessLevel::Own(_)) {

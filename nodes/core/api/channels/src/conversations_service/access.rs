@@ -1,6 +1,5 @@
 //! Decides who may read and write a conversation, and audits those who read along.
 
-use api_types::TenantName;
 use node_api::{access_control::TenantAccessLevel, read_audit::AuditedRead};
 use node_api_history::history_service::visibility;
 use proto::v1::{ConversationState, HistoryVisibility, LiveConversation, SearchContactsRequest};
@@ -129,7 +128,7 @@ impl ConversationsService {
         if live.is_some_and(|live| client.has(live)) {
             return Ok(());
         }
-        let tenant = TenantName::new(&client.tenant.name).display_name();
+        let tenant = client.tenant.name.display_name();
         let subject = format!("tenant {tenant}, conversation {id:016x}: read");
         let object = subject.clone();
         let read = AuditedRead { method, subject, object, is_always_recorded: false };

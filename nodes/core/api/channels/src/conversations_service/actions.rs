@@ -85,7 +85,8 @@ impl ConversationsService {
 /// Names a transfer's target if it does not exist, which the shard's rejection would not.
 fn check_target(client: &Client, request: &ActOnConversationRequest) -> Result<(), Status> {
     let is_missing = |kind: &str, name: &str| {
-        !name.is_empty() && client.tenant.documents.find(kind, &client.tenant.name, name).is_none()
+        !name.is_empty()
+            && client.tenant.documents.find(kind, client.tenant.name.wire_name(), name).is_none()
     };
     let ActOnConversationRequest { to_queue, to_agent, .. } = request;
     let problem = if is_missing("Queue", to_queue) {

@@ -190,6 +190,6 @@ impl ConversationsService {
 
 /// Returns the number of a call's customer in E.164 format.
 fn phone_of(client: &Client, call: &CallDetail) -> Option<String> {
-    let country = client.tenant.documents.country_of(&client.tenant.name);
+    let country = client.tenant.documents.country_of(client.tenant.name.wire_name());
     Some(normalise_number(customer_number(call.info.as_ref()?)?, country.as_ref()))
 }

@@ -1,6 +1,6 @@
 //! Lists the open conversations, searches the stored ones, and lists the saved replies.
 
-use api_types::{TenantName, sms::normalise_number, worker_tasks::conversations};
+use api_types::{sms::normalise_number, worker_tasks::conversations};
 use node_api::{access_control::TenantAccessLevel, page_tokens, read_audit::AuditedRead};
 use node_api_history::history_service::query_planning::check_texts;
 use node_tasks::conversation_hub::set_live_state;
@@ -29,7 +29,7 @@ impl ConversationsService {
         let search = self.plan_search(client, request.get_ref()).await?;
         // The results show which conversations contain the words, so this counts as reading.
         if !search.text.is_empty() {
-            let tenant = TenantName::new(&client.tenant.name).display_name();
+            let tenant = client.tenant.name.display_name();
             let subject = format!("tenant {tenant}, conversations: search the messages");
             let (method, object) = ("Conversations.SearchConversations", subject.clone());
             let read = AuditedRead { method, subject, object, is_always_recorded: true };
@@ -164,7 +164,7 @@ fn open_query(
 /// is the same for everybody.
 pub(super) fn saved_replies(client: &Client) -> Vec<SavedReplyInfo> {
     let info = |document: &Document| match &document.kind {
-        Some(Kind::SavedReply(reply)) if document.tenant == client.tenant.name => {
+        Some(Kind::SavedReply(reply)) if document.tenant == client.tenant.name.wire_name() => {
             Some(SavedReplyInfo {
                 name: reply.name.clone(),
                 title: document.title.clone(),

@@ -56,7 +56,10 @@ impl ConversationsService {
 
         let phone = match phone.as_str() {
             "" => String::new(),
-            phone => normalise_number(phone, tenant.documents.country_of(&tenant.name).as_ref()),
+            phone => normalise_number(
+                phone,
+                tenant.documents.country_of(tenant.name.wire_name()).as_ref(),
+            ),
         };
         // Two messengers can give different people the same `from`, so it is no ID across inboxes.
         let external_id = String::new();
@@ -153,7 +156,7 @@ impl ConversationsService {
                 return Err(Status::unavailable("this node's configuration lags; try again"));
             }
             sleep(CATCH_UP_PAUSE).await;
-            tenant = self.hubs.tenant(&tenant.name).await?;
+            tenant = self.hubs.tenant(tenant.name.as_ref()).await?;
         }
         Ok(tenant)
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use api_types::call_statistics::INTERVAL_MS;
+use api_types::{TenantName, call_statistics::INTERVAL_MS};
 use futures::future::join_all;
 use history::{pack_chunk, statistics_shard};
 use node::{
@@ -35,11 +35,8 @@ impl BackupService {
         header: &BackupHeader,
         sender: &BackupChunkSender,
     ) -> Result<(usize, Vec<TimeSpan>), Status> {
-        let tenants: BTreeMap<String, u32> = header
-            .tenants
-            .iter()
-            .map(|row| (row.tenant_name().wire_name().to_owned(), row.number))
-            .collect();
+        let tenants: BTreeMap<TenantName<&str>, u32> =
+            header.tenants.iter().map(|row| (row.tenant_name(), row.number)).collect();
         let (mut parts, mut gaps) = (0, Vec::new());
         for (shard, applied) in self.applied_indexes().await {
             let mut nodes = self.audio_store.shards.members().all().into_iter().collect();
@@ -62,8 +59,8 @@ impl BackupService {
                         gaps.push(gap(last_ms.min(record.at_ms), last_ms.max(record.at_ms)));
                     }
                     last_ms = record.at_ms;
-                    if let Some(tenant) = tenants.get(&record.tenant) {
-                        by_tenant.entry(*tenant).or_default().push(record);
+                    if let Some(&tenant) = tenants.get(&TenantName::new(&record.tenant)) {
+                        by_tenant.entry(tenant).or_default().push(record);
                     }
                 }
                 for (tenant, records) in by_tenant {

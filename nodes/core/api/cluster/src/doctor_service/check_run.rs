@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use api_types::TenantName;
 use futures::future::join_all;
 use health::{
     DependencyKind,
@@ -46,7 +47,7 @@ pub(super) fn worker_checks(directory: &Directory) -> LocalChecks {
     LocalChecks {
         probe: None,
         database_id: directory.history_database().unwrap_or_default().to_owned(),
-        language: directory.tenant_language(""),
+        language: directory.tenant_language(TenantName::DEFAULT),
         active_keys: active.into_values().cloned().collect(),
         retired_keys: retired.into_values().cloned().collect(),
     }

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use api_types::worker_tasks::{WorkerTask as _, conversations};
+use api_types::{
+    TenantName,
+    worker_tasks::{WorkerTask as _, conversations},
+};
 use node::task_dispatcher::WorkerTaskError;
 use proto::v1::{
     ConversationTask, CustomerAddresses, EraseConversations, ErasedConversations, ErasureRequest,
@@ -21,7 +24,7 @@ const ADDRESS_CHARS_MAX: usize = 320;
 /// The person's conversations in the history database and the recording store.
 pub(super) struct Conversations<'a> {
     service: &'a ErasureService,
-    tenant: String,
+    tenant: TenantName,
     selection: EraseConversations,
     found: Result<ErasedConversations, WorkerTaskError>,
 }
@@ -63,15 +66,15 @@ pub(super) fn of_number(number: &str) -> EraseConversations {
 }
 
 impl<'a> Conversations<'a> {
-    /// Searches for the conversations. `tenant` is empty for `main`.
+    /// Searches for the conversations.
     pub(super) async fn search(
         service: &'a ErasureService,
-        tenant: &str,
+        tenant: TenantName<&str>,
         selection: EraseConversations,
     ) -> Self {
         let search = EraseConversations { dry_run: true, ..selection.clone() };
         let found = run(service, tenant, search).await;
-        Self { service, tenant: tenant.to_owned(), selection, found }
+        Self { service, tenant: tenant.into_owned(), selection, found }
     }
 
     /// Returns the phone numbers that the conversations prove to be the person's.
@@ -91,10 +94,11 @@ impl<'a> Conversations<'a> {
 
 async fn run(
     service: &ErasureService,
-    tenant: &str,
+    tenant: TenantName<&str>,
     selection: EraseConversations,
 ) -> Result<ErasedConversations, WorkerTaskError> {
-    let context = ConversationTask { tenant: tenant.to_owned(), ..ConversationTask::default() };
+    let context =
+        ConversationTask { tenant: tenant.wire_name().to_owned(), ..ConversationTask::default() };
     service.dispatcher.run(conversations::Erase(selection).with_context(context)).await
 }
 
@@ -120,7 +124,7 @@ impl PersonalDataStore for Conversations<'_> {
     }
 
     async fn erase(&self, _: &DataSubject, _: &[Arc<Tombstone>]) -> Result<(), StoreError> {
-        let erased = run(self.service, &self.tenant, self.selection.clone()).await;
+        let erased = run(self.service, self.tenant.as_ref(), self.selection.clone()).await;
         match erased.map_err(|error| store_error(&error))?.store_error.as_str() {
             "" => Ok(()),
             cause => Err(StoreError::Incomplete(format!(

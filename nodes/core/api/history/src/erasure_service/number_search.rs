@@ -1,7 +1,7 @@
 //! Interprets the phone number of an erasure by the tenant's dialling rules, and finds the
 //! configuration documents that contain it.
 
-use api_types::erasure::PersonNumber;
+use api_types::{TenantName, erasure::PersonNumber};
 use config::{DocumentKind, find_country};
 use prost::Message as _;
 use proto::v1::{Country, Document, NumberSearch, document::Kind};
@@ -17,15 +17,20 @@ pub(super) struct ResolvedNumber {
     pub(super) warning: String,
 }
 
-/// Returns `None` if `written` is not a phone number. `tenant` is empty for `main`.
-pub(super) fn resolve(written: &str, tenant: String, all: &[Document]) -> Option<ResolvedNumber> {
-    let mut countries = countries(&tenant, all);
+/// Returns `None` if `written` is not a phone number.
+pub(super) fn resolve(
+    written: &str,
+    tenant: TenantName<&str>,
+    all: &[Document],
+) -> Option<ResolvedNumber> {
+    let mut countries = countries(tenant, all);
     let number = PersonNumber::normalise(written, countries.first())?;
     let is_ambiguous = countries.is_empty() && !written.trim_start().starts_with('+');
     if countries.is_empty() {
         countries.extend(config::country_of_number(&number));
     }
-    let search = NumberSearch { tenant, number, countries, until_ms: 0 };
+    let search =
+        NumberSearch { tenant: tenant.wire_name().to_owned(), number, countries, until_ms: 0 };
     let person = PersonNumber::new(&search);
     let candidates = all.iter().filter(|document| {
         document.tenant == search.tenant && person.may_occur_in(&document.encode_to_vec())
@@ -41,11 +46,13 @@ pub(super) fn resolve(written: &str, tenant: String, all: &[Document]) -> Option
 
 /// Returns the countries in whose national format the tenant may have stored a number. The first
 /// is the tenant's own, if it has one.
-fn countries(tenant: &str, all: &[Document]) -> Vec<Country> {
+fn countries(tenant: TenantName<&str>, all: &[Document]) -> Vec<Country> {
     let mut names: Vec<(u8, &str)> = all
         .iter()
         .filter_map(|document| match document.kind.as_ref()? {
-            Kind::Centre(centre) if document.tenant == tenant => Some((0, centre.country.as_str())),
+            Kind::Centre(centre) if document.tenant == tenant.wire_name() => {
+                Some((0, centre.country.as_str()))
+            }
             // A trunk without a country uses that of `main`.
             Kind::Centre(centre) if document.tenant.is_empty() => Some((1, &*centre.country)),
             Kind::Trunk(trunk) => Some((2, trunk.country.as_str())),
@@ -89,7 +96,8 @@ mod tests {
             caller("acme", "ada", "030555123"),
             caller("acme", "bob", "+49305551234"),
         ];
-        let resolved = resolve("030 555123", "acme".into(), &all).expect("it is a number");
+        let resolved =
+            resolve("030 555123", TenantName::new("acme"), &all).expect("it is a number");
         assert_eq!(resolved.search.number, "+4930555123");
         assert_eq!(resolved.documents, ["Caller/ada"]);
         assert_eq!(resolved.warning, "");
@@ -97,7 +105,7 @@ mod tests {
 
     #[test]
     fn without_a_country_only_an_international_number_has_all_spellings() {
-        let resolve = |written| resolve(written, String::new(), &[]).expect("it is a number");
+        let resolve = |written| resolve(written, TenantName::DEFAULT, &[]).expect("it is a number");
         assert!(PersonNumber::new(&resolve("+4930555123").search).is("030555123"));
         assert_eq!(resolve("+4930555123").warning, "");
         assert_eq!(resolve("030555123").warning, NO_COUNTRY);

@@ -286,16 +286,19 @@ impl HistoryDatabase<'_> {
     /// manifests. If that fails, the recordings' jobs do it when the store is back.
     async fn erase_from_recording_store(&self, subject: &DataSubject) -> Result<(), StoreError> {
         let (shards, dispatcher) = (self.0.querier.shards.clone(), self.0.dispatcher.clone());
-        let name = subject.tenant.name.clone();
+        let name = subject.tenant.tenant_name().into_owned();
         let read = move |directory: &Directory| {
-            (directory.cluster_version(), directory.recording_tenant(&name))
+            (directory.cluster_version(), directory.recording_tenant(name.as_ref()))
         };
         let local = shards.queries().read_local_directory(read).await;
         let Some((cluster_version, Some(tenant))) = local else {
             return Err(unavailable("this node is overloaded"));
         };
         if !Feature::DatabaseJournal.is_enabled(cluster_version)
-            || self.run(erasure::CountPendingRecordings(tenant.name.clone())).await? == 0
+            || self
+                .run(erasure::CountPendingRecordings(tenant.name.display_name().to_owned()))
+                .await?
+                == 0
         {
             return Ok(());
         }
@@ -360,7 +363,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
 
     async fn erase(&self, subject: &DataSubject, all: &[Arc<Tombstone>]) -> Result<(), StoreError> {
         let calls: Vec<ErasedCall> = all.iter().flat_map(|it| &it.calls).copied().collect();
-        erase_from_database(&self.0.dispatcher, &subject.search.tenant, &calls)
+        erase_from_database(&self.0.dispatcher, subject.tenant.tenant_name(), &calls)
             .await
             .map_err(database_error)?;
         if subject.has_number() {

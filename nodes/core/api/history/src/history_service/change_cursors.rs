@@ -54,6 +54,6 @@ impl QueryPlanner {
     }
 
     fn feed_name(&self) -> String {
-        format!("changes of {}", self.tenant)
+        format!("changes of {}", self.tenant.display_name())
     }
 }

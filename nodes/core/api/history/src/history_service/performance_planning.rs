@@ -96,13 +96,15 @@ pub(super) fn subject(request: &GetPerformanceReportRequest) -> Result<(&str, &s
 
 #[cfg(test)]
 mod tests {
+    use api_types::TenantName;
+
     use super::*;
 
     const MINUTE_MS: u64 = 60_000;
 
     fn planner(time_zone: &str) -> QueryPlanner {
         QueryPlanner {
-            tenant: "main".into(),
+            tenant: TenantName::default(),
             time_zone: time_zone.into(),
             country: None,
             visibility: None,

@@ -2,6 +2,7 @@
 //! error is a message that begins with the name of the invalid field.
 
 use api_types::{
+    TenantName,
     contact_filters::{ContactResult, Figure},
     number_spellings,
     worker_tasks::{TaskRequest, WorkerTask, history},
@@ -38,8 +39,7 @@ pub(crate) type Plan<T> = Result<TaskRequest<T>, String>;
 
 /// Builds the tasks for one user's requests.
 pub struct QueryPlanner {
-    /// The tenant's name, which is `main` for the default tenant.
-    pub(crate) tenant: String,
+    pub(crate) tenant: TenantName,
     pub(crate) time_zone: String,
     /// The country whose national numbers the tenant uses.
     pub country: Option<Country>,
@@ -187,7 +187,7 @@ impl QueryPlanner {
         after: Option<HistoryPagePosition>,
     ) -> HistoryQueryTask {
         HistoryQueryTask {
-            tenant: self.tenant.clone(),
+            tenant: self.tenant.display_name().to_owned(),
             visibility: self.visibility.clone(),
             from_ms,
             until_ms,
@@ -282,7 +282,7 @@ mod tests {
 
     fn planner() -> QueryPlanner {
         QueryPlanner {
-            tenant: "main".into(),
+            tenant: TenantName::default(),
             time_zone: "Asia/Kathmandu".into(),
             country: config::find_country("DE"),
             visibility: None,

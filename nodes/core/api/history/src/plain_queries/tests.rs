@@ -7,8 +7,8 @@ use api_types::{
     queries::{self, ParameterKind},
 };
 use auth::{AuthConfigSnapshot, Authenticator, TokenSigningKeys};
-use config::{DocumentStore, SourceFile};
-use proto::v1::{HistoryPagePosition, HistoryVisibility};
+use config::DocumentStore;
+use proto::v1::{HistoryPagePosition, HistoryVisibility, SourceFile};
 use tonic::Code;
 
 use super::*;
@@ -35,7 +35,7 @@ fn with(name: &'static str, value: &str) -> Arguments {
 
 fn planner() -> QueryPlanner {
     QueryPlanner {
-        tenant: "acme".into(),
+        tenant: TenantName::new("acme").into_owned(),
         time_zone: "UTC".into(),
         country: None,
         visibility: Some(HistoryVisibility::default()),

@@ -19,7 +19,7 @@ impl Requester {
             for stored in kinds.iter().flat_map(|kind| self.documents.of_kind_named(kind)) {
                 let Some(kind) = &stored.kind else { continue };
                 // All tenants share the rules of time zones.
-                if stored.tenant != self.tenant && !matches!(kind, Kind::Zone(_)) {
+                if stored.tenant != self.tenant.wire_name() && !matches!(kind, Kind::Zone(_)) {
                     continue;
                 }
                 if let Kind::Queue(queue) = kind
@@ -41,7 +41,7 @@ impl Requester {
         if !team.is_empty() {
             self.require_document("Team", team)?;
         }
-        let find = |name: &str| self.documents.find("Agent", &self.tenant, name);
+        let find = |name: &str| self.documents.find("Agent", self.tenant.wire_name(), name);
         let candidates: Vec<&Document> = match &self.access {
             _ if !agent.is_empty() => {
                 self.access.require_agent(agent)?;
@@ -54,7 +54,7 @@ impl Requester {
             }
             TenantAccessLevel::All => {
                 let all = self.documents.of_kind_named("Agent").map(|document| &**document);
-                all.filter(|document| document.tenant == self.tenant).collect()
+                all.filter(|document| document.tenant == self.tenant.wire_name()).collect()
             }
         };
 
@@ -74,7 +74,7 @@ impl Requester {
             // A plan is about other days, so it ignores today's temporary assignments.
             Kind::Agent(agent) => {
                 let Agent { name, queues, skills, capacity, channels, .. } =
-                    config::permanent_agent(&self.documents, &self.tenant, agent);
+                    config::permanent_agent(&self.documents, self.tenant.wire_name(), agent);
                 Kind::Agent(Agent { name, queues, skills, capacity, channels, ..Agent::default() })
             }
             Kind::Schedule(schedule) if schedule.zone.is_empty() => {

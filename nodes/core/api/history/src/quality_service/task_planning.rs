@@ -36,14 +36,12 @@ const GROUPINGS: [&str; 6] = ["agent", "team", "form", "question", "evaluator", 
 pub(super) struct TaskPlanner {
     pub(super) history: QueryPlanner,
     pub(super) documents: Arc<DocumentStore>,
-    /// The tenant's name in documents, which is empty for `main`.
-    pub(super) document_tenant: String,
     pub(super) user: QualityUser,
 }
 
 impl TaskPlanner {
     pub(super) fn forms(&self) -> EvaluationFormList {
-        let forms = quality_documents::forms(&self.documents, &self.document_tenant);
+        let forms = quality_documents::forms(&self.documents, self.history.tenant.as_ref());
         let forms = forms.map(|(form, title)| EvaluationFormInfo {
             form: Some(quality_documents::with_defaults(form)),
             title: title.to_owned(),
@@ -132,7 +130,7 @@ impl TaskPlanner {
     pub(super) fn start(&self, request: StartEvaluationRequest) -> Result<EvaluationStart, String> {
         let StartEvaluationRequest { form, agent, evaluator, .. } = &request;
         check_texts(&[("form", form), ("agent", agent), ("evaluator", evaluator)])?;
-        let (documents, tenant) = (&self.documents, &self.document_tenant);
+        let (documents, tenant) = (&self.documents, self.history.tenant.as_ref());
         let Some(form) = quality_documents::form(documents, tenant, form) else {
             let known = quality_documents::forms(documents, tenant).map(|(it, _)| it.name.as_str());
             let allowed = match known.collect::<Vec<_>>().join(", ") {
@@ -170,12 +168,12 @@ impl TaskPlanner {
             return Ok(self.user.clone());
         }
         let mut found =
-            quality_documents::evaluators(&self.documents, &self.document_tenant, [name]);
+            quality_documents::evaluators(&self.documents, self.history.tenant.as_ref(), [name]);
         found.pop().ok_or_else(|| {
             format!(
                 "evaluator: the tenant {} has no supervisor or admin {name:?}; name a user with \
                  one of these roles",
-                self.history.tenant
+                self.history.tenant.display_name()
             )
         })
     }
@@ -224,6 +222,7 @@ fn due_days(days: u32) -> Result<u32, String> {
 
 #[cfg(test)]
 mod tests {
+    use api_types::TenantName;
     use proto::v1::SourceFile;
 
     use super::*;
@@ -242,14 +241,13 @@ mod tests {
         let parsed = parsed.expect("the documents are valid").into_iter();
         TaskPlanner {
             history: QueryPlanner {
-                tenant: "main".into(),
+                tenant: TenantName::default(),
                 time_zone: "Asia/Kathmandu".into(),
                 country: None,
                 visibility: None,
                 now_ms: MIDNIGHT_MS + 60_000,
             },
             documents: Arc::new(parsed.map(|it| Arc::unwrap_or_clone(it.document)).collect()),
-            document_tenant: String::new(),
             user: QualityUser { name: "lead".into(), ..QualityUser::default() },
         }
     }

@@ -15,7 +15,7 @@ use node_tasks::recording_archive::KeyChangeError;
 use proto::v1::{RecordingKey, RecordingKeyInfo, RecordingKeyList, RecordingKeyState};
 use tonic::{Request, Response, Status, transport::Channel};
 
-use super::{RecordingsService, no_such_tenant, tenant_name, worker_status};
+use super::{RecordingsService, find_tenant, worker_status};
 
 impl RecordingsService {
     /// Runs `local` if this node is the leader, and otherwise forwards the request with `remote`.
@@ -45,10 +45,8 @@ impl RecordingsService {
         scope: TenantScope,
         force: bool,
     ) -> Result<RecordingKeyInfo, Status> {
-        let name = tenant_name(&scope);
-        let read = move |directory: &Directory| {
-            directory.recording_tenant(&name).ok_or_else(|| no_such_tenant(&name))
-        };
+        let name = scope.tenant_or_default().into_owned();
+        let read = move |directory: &Directory| find_tenant(directory, name.as_ref());
         let mut tenant = self.read_as_leader(read).await?;
         // After a restore, the next version may be in use already. It must not pass for a new one.
         let cluster_version =
@@ -78,7 +76,10 @@ impl RecordingsService {
         for tenant in &mut tenants {
             tenant.keys = self.tasks.reencrypt_keys(tenant).await.map_err(|error| {
                 let status = key_change_status(error);
-                Status::new(status.code(), format!("tenant {}: {}", tenant.name, status.message()))
+                Status::new(
+                    status.code(),
+                    format!("tenant {}: {}", tenant.name.display_name(), status.message()),
+                )
             })?;
         }
         Ok(key_list(&tenants))
@@ -91,11 +92,12 @@ impl RecordingsService {
     ) -> Result<Vec<RecordingTenant>, Status> {
         let read = move |directory: &Directory| {
             let rows = scope.filter(directory.tenants().cloned().collect())?;
-            let tenants = rows.iter().filter_map(|row| directory.recording_tenant(&row.name));
+            let tenants =
+                rows.iter().filter_map(|row| directory.recording_tenant(row.tenant_name()));
             Ok(tenants.filter(|tenant| !tenant.keys.is_empty()).collect())
         };
         let mut tenants: Vec<RecordingTenant> = self.read_as_leader(read).await?;
-        tenants.sort_by(|a, b| a.name.cmp(&b.name));
+        tenants.sort_by(|a, b| a.name.display_name().cmp(b.name.display_name()));
         Ok(tenants)
     }
 
@@ -123,7 +125,7 @@ fn key_info(tenant: &RecordingTenant, key: &RecordingKey) -> RecordingKeyInfo {
         RecordingKeyState::Retired
     };
     RecordingKeyInfo {
-        tenant: tenant.name.clone(),
+        tenant: tenant.name.display_name().to_owned(),
         version,
         state: state.into(),
         master_key_id: key.master_key_id.clone(),

@@ -40,8 +40,8 @@ impl RecordingsService {
         let feature = VersionedFeature("a recording link", Feature::TokenScopes);
         require_cluster_feature(shards, feature).await?;
 
-        let (wanted, tenant) = (request.get_ref(), creator.tenant.wire_name().to_owned());
-        let times = RequestTimes::new(shards, &tenant);
+        let (wanted, tenant) = (request.get_ref(), creator.tenant.clone());
+        let times = RequestTimes::new(shards, tenant.as_ref());
         let wanted_ms =
             times.future("expires_at", &wanted.expires_at, wanted.expires_at_ms).await?;
         let expires_at_ms = expiry_ms(wanted_ms, creator.session.until_ms, now_ms())?;
@@ -51,7 +51,9 @@ impl RecordingsService {
         let claims = RecordingLinkClaims::new(id, recording.call_id, expires_at_ms)?;
         let link = self.authenticator.sign_recording_link(creator, &claims)?;
 
-        let read = move |directory: &Directory| directory.document_store().public_url_of(&tenant);
+        let read = move |directory: &Directory| {
+            directory.document_store().public_url_of(tenant.wire_name())
+        };
         let base = shards.queries().read_local_directory(read).await;
         let base = base.ok_or_else(not_loaded_status)?.unwrap_or_default();
         let format = if wanted.format() == RecordingAudioFormat::Wav { "wav" } else { "ogg" };

@@ -1,7 +1,7 @@
 //! Rebuilds the index from the recording store, and reports whether the store is ready for that.
 //! These requests run on the leader of shard 0, because a reindex may add keys.
 
-use api_types::worker_tasks::recordings;
+use api_types::{TenantName, worker_tasks::recordings};
 use cluster_version::Feature;
 use node::directory::Directory;
 use node_api::{
@@ -41,7 +41,7 @@ impl RecordingsService {
                 names.into_iter().skip_while(|name| wanted.as_ref().is_some_and(|it| it != name));
             let tenant = rest
                 .next()
-                .and_then(|name| directory.recording_tenant(&name))
+                .and_then(|name| directory.recording_tenant(TenantName::new(&name)))
                 .ok_or_else(|| {
                     Status::invalid_argument(
                         "page_token: it is not from this reindex; start again without it",
@@ -64,7 +64,7 @@ impl RecordingsService {
 
         let next_page_token = match next_cursor.as_str() {
             "" => next_tenant.map(|name| format!("{name} ")).unwrap_or_default(),
-            cursor => format!("{} {cursor}", tenant.name),
+            cursor => format!("{} {cursor}", tenant.name.display_name()),
         };
         Ok(ReindexRecordingsResponse { page: Some(page), next_page_token })
     }

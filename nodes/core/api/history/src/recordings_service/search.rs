@@ -66,13 +66,14 @@ pub(super) fn response(page: RecordingPage) -> ListRecordingsResponse {
 
 #[cfg(test)]
 mod tests {
+    use api_types::TenantName;
     use proto::v1::CallRecording;
 
     use super::*;
 
     fn search(request: ListRecordingsRequest) -> Result<RecordingSearch, String> {
         let planner = QueryPlanner {
-            tenant: "main".into(),
+            tenant: TenantName::default(),
             time_zone: "UTC".into(),
             country: config::find_country("DE"),
             visibility: None,

@@ -1,7 +1,10 @@
 //! Validates the requests of the `Transcripts` service and converts them to tasks for a worker.
 //! Every error is a message that begins with the name of the invalid field.
 
-use api_types::worker_tasks::{WorkerTask as _, transcripts};
+use api_types::{
+    TenantName,
+    worker_tasks::{WorkerTask as _, transcripts},
+};
 use node_api::page_tokens;
 use proto::v1::{SearchTranscriptsRequest, TranscriptQueryTask};
 
@@ -20,14 +23,14 @@ pub(super) struct TaskPlanner {
 }
 
 impl TaskPlanner {
-    pub(super) fn tenant(&self) -> &str {
-        &self.history.tenant
+    pub(super) fn tenant(&self) -> TenantName<&str> {
+        self.history.tenant.as_ref()
     }
 
     /// Returns the context for a query without a period or a page.
     pub(super) fn context(&self) -> TranscriptQueryTask {
         TranscriptQueryTask {
-            tenant: self.history.tenant.clone(),
+            tenant: self.history.tenant.display_name().to_owned(),
             visibility: self.history.visibility.clone(),
             language: self.language.clone(),
             ..TranscriptQueryTask::default()
@@ -75,7 +78,7 @@ mod tests {
 
     fn planner() -> TaskPlanner {
         let history = QueryPlanner {
-            tenant: "acme".into(),
+            tenant: TenantName::new("acme").into_owned(),
             time_zone: "UTC".into(),
             country: None,
             visibility: Some(HistoryVisibility::default()),

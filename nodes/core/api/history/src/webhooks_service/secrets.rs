@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use node::{
     directory::{ConfiguredWebhook, Directory, SecretAccess},
@@ -41,11 +42,11 @@ impl WebhooksService {
         let SetWebhookSigningKeyRequest { name, key, keep_current, by } = request.get_ref();
         let key = if key.is_empty() { generate_key()? } else { validate_key(key)? };
         let webhook = self.find_for_change(request, name).await?;
-        let (tenant, secret) =
-            (webhook.subscription.tenant.clone(), webhook.document.secret.clone());
+        let tenant = TenantName::new(&webhook.subscription.tenant).into_owned();
+        let secret = webhook.document.secret.clone();
 
-        let only_file = SecretAccess { value: None, may_use_shared_file: tenant.is_empty() };
-        if self.tasks.contexts.secret(&tenant, &secret, only_file).await.is_some() {
+        let only_file = SecretAccess { value: None, may_use_shared_file: tenant.is_default() };
+        if self.tasks.contexts.secret(tenant.as_ref(), &secret, only_file).await.is_some() {
             return Err(Status::failed_precondition(format!(
                 "the secret {secret} is a file in the nodes' --secrets folder; change that file"
             )));
@@ -58,7 +59,7 @@ impl WebhooksService {
         };
         let (expected, keep_current) = (key.clone(), *keep_current);
         let is_applied = move |directory: &Directory| {
-            let stored = directory.secret(&tenant, &secret).value.unwrap_or_default();
+            let stored = directory.secret(tenant.as_ref(), &secret).value.unwrap_or_default();
             stored == expected || keep_current && stored.starts_with(&expected)
         };
         let reply = WebhookSigningKey { key };
@@ -80,15 +81,17 @@ impl WebhooksService {
 
         let (subscription, expected) = (webhook.subscription.clone(), value.to_owned());
         let is_applied = move |directory: &Directory| {
-            directory.webhook(&subscription.tenant, &subscription.name).is_some_and(|webhook| {
-                let origin = config::webhook_origin(&webhook.document);
-                match webhook.authorization {
-                    Some(row) => {
-                        row.origin == origin && row.value.is_some_and(|it| it.text == expected)
+            directory
+                .webhook(TenantName::new(&subscription.tenant), &subscription.name)
+                .is_some_and(|webhook| {
+                    let origin = config::webhook_origin(&webhook.document);
+                    match webhook.authorization {
+                        Some(row) => {
+                            row.origin == origin && row.value.is_some_and(|it| it.text == expected)
+                        }
+                        None => expected.is_empty(),
                     }
-                    None => expected.is_empty(),
-                }
-            })
+                })
         };
         let change = Secret::Authorization(SecretValue { text: value.to_owned() });
         self.commit(&webhook, &requester_name(request, by), change, is_applied).await?;

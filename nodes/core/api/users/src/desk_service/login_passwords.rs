@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use api_types::TenantName;
 use auth::password_fingerprint;
 use cluster_version::Feature;
 use futures::future::join_all;
@@ -64,7 +65,13 @@ impl DeskService {
             }
         };
         let by_operator = role == AccessRole::Operator;
-        let set = SetLoginPassword { tenant, agent: name, hash, by_operator, ..Default::default() };
+        let set = SetLoginPassword {
+            tenant: tenant.wire_name().to_owned(),
+            agent: name,
+            hash,
+            by_operator,
+            ..Default::default()
+        };
         Ok(Response::new(SetPasswordReply { unconfirmed_nodes: self.commit_password(set).await? }))
     }
 
@@ -114,8 +121,8 @@ impl DeskService {
         Ok(AwaitPasswordReply {})
     }
 
-    async fn tenant_in_scope(&self, scope: &TenantScope, name: &str) -> Result<String, Status> {
-        Ok(self.user_in_scope(scope, name).await?.tenant)
+    async fn tenant_in_scope(&self, scope: &TenantScope, name: &str) -> Result<TenantName, Status> {
+        Ok(TenantName::new(&self.user_in_scope(scope, name).await?.tenant).into_owned())
     }
 
     /// Returns the document of an agent whom the client may see. It asks the leader, because the
@@ -134,8 +141,7 @@ impl DeskService {
         let mut agents = documents.filter(|document| {
             config::key(document).is_some_and(|key| key.kind.name == "Agent" && key.name == name)
         });
-        let is_in_scope =
-            |user: &Document| scope.record_name().is_none_or(|own| own == user.tenant);
+        let is_in_scope = |user: &Document| scope.includes(TenantName::new(&user.tenant));
         agents.next().filter(is_in_scope).ok_or_else(not_found)
     }
 

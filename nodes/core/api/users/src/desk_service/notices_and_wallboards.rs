@@ -26,7 +26,7 @@ impl DeskService {
     ) -> Result<Response<SetNoticeReply>, Status> {
         let user = logged_in(&request)?;
         let SetNoticeRequest { text, until, until_ms } = request.into_inner();
-        let times = RequestTimes::new(&self.querier.shards, user.tenant.wire_name());
+        let times = RequestTimes::new(&self.querier.shards, user.tenant.as_ref());
         let until_ms = times.future("until", &until, until_ms).await?;
         let text = single_line(&text, NOTICE_CHARS_MAX)?;
         if !text.is_empty() && !(now_ms()..=now_ms() + NOTICE_MS_MAX).contains(&until_ms) {

@@ -122,10 +122,8 @@ impl DeskService {
     ) -> Result<Response<ResetSsoReply>, Status> {
         let scope = TenantScope::of(&request)?;
         let agent = request.into_inner().name;
-        let tenant = self
-            .authenticator
-            .tenant_of(&agent)?
-            .filter(|tenant| scope.tenant().is_none_or(|own| own == tenant.as_ref()));
+        let tenant =
+            self.authenticator.tenant_of(&agent)?.filter(|tenant| scope.includes(tenant.as_ref()));
         let tenant = tenant.ok_or_else(|| not_found_status("agent", &agent, "agent list"))?;
         if !Feature::SsoBindings.is_enabled(self.querier.directory_rows().await?.rules) {
             let why =

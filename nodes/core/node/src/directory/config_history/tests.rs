@@ -1,3 +1,4 @@
+use api_types::TenantName;
 use cluster_version::Feature;
 use proto::v1::{
     DirectoryEntry, PruneMark, PutDocuments, RaiseClusterVersion, RestoreDirectory,
@@ -82,7 +83,10 @@ fn versions_name_their_changes_and_a_tenant_sees_only_its_own() {
             "1 ():",
         ]
     );
-    let mut filter = VersionFilter { tenant: Some("acme".into()), ..VersionFilter::default() };
+    let mut filter = VersionFilter {
+        tenant: Some(TenantName::new("acme").into_owned()),
+        ..VersionFilter::default()
+    };
     assert_eq!(described(&directory, &filter), ["5 (ours): created 5000", "2 (): created 7000"]);
     filter.request.search = "70".into();
     assert_eq!(described(&directory, &filter), ["2 (): created 7000"]);

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use api_types::TenantName;
 use config::{ConfigKey, DocumentStore};
 use proto::v1::{ConfigVersion, Document, ListVersionsRequest, VersionChange};
 
@@ -14,7 +15,7 @@ const NAMED_DOCUMENTS_MAX: usize = 20;
 #[derive(Debug, Default)]
 pub struct VersionFilter {
     /// The only tenant whose documents are visible, or `None` for all tenants.
-    pub tenant: Option<String>,
+    pub tenant: Option<TenantName>,
     /// The time of the oldest visible version.
     pub since_ms: u64,
     /// The client's own filters and limit.
@@ -24,7 +25,7 @@ pub struct VersionFilter {
 impl VersionFilter {
     /// Returns whether the client may see a document.
     pub fn is_visible(&self, document: &Document) -> bool {
-        self.tenant.as_ref().is_none_or(|tenant| *tenant == document.tenant)
+        self.tenant.as_ref().is_none_or(|tenant| tenant.wire_name() == document.tenant)
     }
 }
 

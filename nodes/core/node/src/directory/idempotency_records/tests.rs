@@ -1,3 +1,4 @@
+use api_types::TenantName;
 use proto::v1::{
     CommitIdempotentChange, FinishIdempotentRequest, ReleaseIdempotencyKey,
     ResumeIdempotentRequest, Tombstone,
@@ -149,7 +150,7 @@ fn busy_tenant_takes_neither_keys_nor_responses_from_a_quiet_one() {
 #[test]
 fn erasure_drops_the_responses_of_its_tenant_and_keeps_the_keys() {
     let mut directory = at_cluster_version(15);
-    assert_eq!(directory.tenant_number(""), Some(MAIN));
+    assert_eq!(directory.tenant_number(TenantName::DEFAULT), Some(MAIN));
     assert!(
         run(&mut directory, 5, id(MAIN, 2), b"+49") && run(&mut directory, 5, id(MAIN, 3), b"")
     );
