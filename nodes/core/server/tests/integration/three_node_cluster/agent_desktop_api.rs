@@ -193,6 +193,20 @@ impl MockAgentDesktop {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn both_names_of_the_default_tenant_list_its_prompts() {
+    let cluster = ThreeNodeCluster::start().await;
+    apply_and_sync(&cluster, CONFIG_YAML, "known").await;
+    let endpoint = format!("http://{}", cluster.nodes[0].endpoint);
+    let mut client = SoundsClient::connect(endpoint).await.expect("the node accepts connections");
+
+    for tenant in ["", "main"] {
+        let request = ListPromptsRequest { tenant: tenant.into() };
+        let reply = client.list_prompts(request).await.expect("the list is returned").into_inner();
+        assert!(reply.prompts.iter().any(|prompt| prompt.name == "known"), "tenant {tenant:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn desk_updates_respect_permissions_across_failover() {
     let mut cluster = ThreeNodeCluster::start().await;
     apply_and_sync(&cluster, CONFIG_YAML, "known").await;
