@@ -211,7 +211,14 @@ pub mod history {
     fn of_plain_query(query: &PlainQuery) -> TaskProperties {
         let Some(declared) = crate::queries::find(&query.method) else { return QUERY };
         let properties = if declared.is_report { REPORT } else { QUERY };
-        properties.timeout_s(declared.timeout_seconds.into())
+
+        // Release 0.1.0 counted these queries with their features, and users' dashboards may rely on that.
+        let label = match declared.command {
+            "category-totals" | "unmatched-speech" => "transcript_query",
+            "forecast-overrides" => "planning",
+            _ => properties.label,
+        };
+        TaskProperties { label, ..properties }.timeout_s(declared.timeout_seconds.into())
     }
 
     declare_tasks! {

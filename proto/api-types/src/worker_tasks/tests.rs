@@ -97,6 +97,21 @@ fn operation_is_sent_inside_its_context() {
 }
 
 #[test]
+fn plain_queries_keep_their_released_metric_labels() {
+    for (method, label) in [
+        ("History/ListAgentActivity", "history_query"),
+        ("History/GetAgentReport", "history_query"),
+        ("Transcripts/GetCategoryReport", "transcript_query"),
+        ("Transcripts/GetUnmatchedSpeechReport", "transcript_query"),
+        ("Forecasts/ListForecastOverrides", "planning"),
+    ] {
+        let query = crate::v1::PlainQuery { method: method.into(), request: Vec::new() };
+        let task = history::Plain(query).with_context(crate::v1::HistoryQueryTask::default());
+        assert_eq!(task.into_parts().1.label, label, "{method}");
+    }
+}
+
+#[test]
 fn output_of_several_fields_survives_both_directions() {
     let page = SearchContactsResponse::default();
     let next = Some(HistoryPagePosition { started_ms: 1, ..HistoryPagePosition::default() });
