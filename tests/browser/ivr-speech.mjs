@@ -85,7 +85,11 @@ async function playDialogue(page) {
 
 /** @param {Page} page */
 async function addUnmatchedSpeech(page) {
-  while ((await get(page, 'reports/unmatched-speech?from=yesterday')).rows.length < 2) await page.waitForTimeout(200);
+  const deadline = Date.now() + 120_000;
+  while ((await get(page, 'reports/unmatched-speech?from=yesterday')).rows.length < 2) {
+    assert.ok(Date.now() < deadline, 'the report must list what both callers said');
+    await page.waitForTimeout(200);
+  }
   await page.goto(`${address}/#ivr/front`);
   await waitVisible(page.getByRole('heading', { name: 'Front desk' }));
   await button(page, 'Not understood').click();

@@ -12,8 +12,7 @@ use tokio::{sync::Notify, time::timeout};
 
 use crate::{
     audio_download::download_audio, cluster_config::SharedDirectory,
-    cluster_config_sync::known_endpoints, observability::metrics::GatewayMetrics,
-    prompt_resolver::PromptResolver,
+    cluster_config_sync::known_endpoints, prompt_resolver::PromptResolver,
 };
 
 /// Timeout for fetching one audio file from one node.
@@ -35,7 +34,6 @@ pub(crate) struct PromptLoader {
     /// True once the first attempt to load the prompt audio has finished. The gateway is not ready
     /// until then, because callers would hear tones instead of prompts.
     pub(crate) loaded_once: Arc<AtomicBool>,
-    pub(crate) metrics: Arc<GatewayMetrics>,
 }
 
 impl PromptLoader {
@@ -56,14 +54,11 @@ impl PromptLoader {
             });
             let wanted: HashSet<&str> = by_tenant.values().flatten().copied().collect();
             lengths.retain(|audio_id, _| wanted.contains(audio_id.as_str()));
-            let (mut missing, mut unfetched) = (0, false);
+            let mut unfetched = false;
             for (tenant, audio_ids) in &by_tenant {
                 unfetched |= !self.load(*tenant, audio_ids, &mut lengths).await;
-                missing +=
-                    audio_ids.iter().filter(|audio_id| !self.prompts.has_audio(audio_id)).count();
             }
             self.prompts.retain_audio(|audio_id| wanted.contains(audio_id));
-            self.metrics.prompts_missing.set(i64::try_from(missing).unwrap_or(i64::MAX));
             self.loaded_once.store(true, Ordering::Relaxed);
             let retry_ms = if unfetched { RETRY_MS } else { u64::from(u32::MAX) };
             let _ = timeout(Duration::from_millis(retry_ms), self.changed.notified()).await;

@@ -40,6 +40,11 @@ pub(crate) struct PromptResolver {
     voicemails: Arc<Mutex<VecDeque<String>>>,
 }
 
+/// Returns true if the media plane can play this prompt audio.
+pub(crate) fn is_audio_loaded(media: &MediaPlane, audio_id: &str) -> bool {
+    media.has_prompt(&format!("{AUDIO_PREFIX}{audio_id}"))
+}
+
 impl PromptResolver {
     pub(crate) fn new(media: MediaPlane, caller_names: CallerNameTts) -> Self {
         Self { media, caller_names, voicemails: Arc::default() }
@@ -70,7 +75,7 @@ impl PromptResolver {
 
     /// Returns true if the prompt audio with this ID is loaded.
     pub(crate) fn has_audio(&self, audio_id: &str) -> bool {
-        self.media.has_prompt(&format!("{AUDIO_PREFIX}{audio_id}"))
+        is_audio_loaded(&self.media, audio_id)
     }
 
     /// Loads prompt audio. Returns false if the cache is full.

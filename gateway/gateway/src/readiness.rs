@@ -1,8 +1,11 @@
 //! Reports the gateway's readiness and updates its gauges for the health and metrics endpoints.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, AtomicUsize, Ordering},
+use std::{
+    collections::HashSet,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicUsize, Ordering},
+    },
 };
 
 use media::MediaPlane;
@@ -12,6 +15,7 @@ use crate::{
     cluster_config::SharedDirectory,
     monotonic_clock::MonotonicClock,
     observability::metrics::GatewayMetrics,
+    prompt_resolver::is_audio_loaded,
     shard_connection::ShardConnection,
     shard_connector::{DIRECTORY_SHARD, ShardConnections},
     sip_listener_probe::SipListenerProbe,
@@ -68,12 +72,20 @@ impl GatewayStatus {
         self.directory.load().as_ref().map_or(0, |view| view.version)
     }
 
-    /// Updates the gauges that are not maintained continuously: the configuration version, pending
-    /// commands, trunk status, media counters and certificate expiry times.
+    /// Counts the configuration's audio files that are not loaded, also while they are being downloaded.
+    fn missing_prompts(&self) -> usize {
+        let Some(view) = self.directory.load_full() else { return 0 };
+        let is_missing = |(_, audio_id): &(u32, &str)| !is_audio_loaded(&self.media, audio_id);
+        view.prompts.audio_ids().filter(is_missing).collect::<HashSet<_>>().len()
+    }
+
+    /// Updates the gauges that are not maintained continuously: the configuration version, missing prompts,
+    /// pending commands, trunk status, media counters and certificate expiry times.
     pub(crate) fn update_gauges(&self) {
         self.metrics
             .directory_version
             .set(i64::try_from(self.directory_version()).unwrap_or(i64::MAX));
+        self.metrics.prompts_missing.set(i64::try_from(self.missing_prompts()).unwrap_or(i64::MAX));
         let pending: usize = self.shards.load().values().map(ShardConnection::pending).sum();
         self.metrics.commands_pending.set(i64::try_from(pending).unwrap_or(i64::MAX));
         self.metrics.trunks(&lock_trunks(&self.trunks).statuses(self.clock.now_ms()));

@@ -372,7 +372,6 @@ impl GatewayStartupContext {
             channels: self.directory_channels.clone(),
             changed: Arc::clone(&changed),
             loaded_once: Arc::clone(&self.status.prompts_loaded),
-            metrics: self.metrics(),
         };
         self.tasks.spawn(prompt_loader.run());
         self.tasks.spawn(sync_directory(

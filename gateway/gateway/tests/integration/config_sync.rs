@@ -1,7 +1,7 @@
 //! Tests how the gateway syncs the cluster configuration, with large, incremental and invalid
 //! updates.
 
-use proto::v1::{Credential, DirectoryView, NumberRoute};
+use proto::v1::{Credential, DirectoryView, NumberRoute, PromptAudioFiles};
 
 use crate::{
     config, gateway, mock_cluster::MockCluster, monitoring_and_lifecycle::http_get, ready_gateway,
@@ -86,5 +86,32 @@ async fn version_gap_or_foreign_cluster_restarts_the_sync() {
     cluster.send_config_update(&foreign);
     wait_until("a new Follow stream", || cluster.follow_requests().get(2).cloned()).await;
     assert_eq!(gateway.directory_version(), 9, "another cluster's configuration is ignored");
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn prompt_counts_as_missing_while_it_is_downloaded() {
+    // The mock node has no audio, so the gateway then asks this one, which never answers.
+    let silent_node = tokio::net::TcpListener::bind(crate::INTERNAL_ADDRESS).await.unwrap();
+    let silent_endpoint = silent_node.local_addr().unwrap().to_string();
+    let cluster = MockCluster::start(1).await;
+    cluster.edit_config(|view| view.shards[0].endpoints.push(silent_endpoint));
+    let gateway = gateway(&cluster).await;
+
+    let mut change = DirectoryView {
+        version: 2,
+        secret: vec![9; 32],
+        since: 1,
+        names_only: true,
+        ..DirectoryView::default()
+    };
+    let wordings = vec![Default::default()];
+    change.prompts.push(PromptAudioFiles { shard: 1, name: "hello".into(), wordings });
+    change.prompts[0].wordings[0].sound = "ab".repeat(32);
+    cluster.send_config_update(&change);
+    wait_until("the new prompt", || (gateway.directory_version() == 2).then_some(())).await;
+
+    let metrics = http_get(gateway.http().unwrap(), "/metrics").await;
+    assert!(metrics.lines().any(|line| line == "cordboard_gateway_prompts_missing 1"), "{metrics}");
     gateway.stop().await;
 }
