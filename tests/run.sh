@@ -106,10 +106,11 @@ step "rustfmt" cargo fmt --all --check
 # The build needs a linker, and none of the other tools.
 command -v cc >/dev/null || step "install a C compiler" tests/packages.sh
 
-# In both pairs, the output of the first command follows that of the second.
+# In both pairs, the output of the first command follows that of the second. The second has its own subshell, or after
+# its failure `cat` would read /dev/null too.
 work_beside_the_build 2>&1 | hold_output | (
     trap cat EXIT
-    step "build the programs" tests/cargo.sh build --locked "${TESTED_PACKAGES[@]}" "${PROGRAMS[@]}" --test e2e </dev/null
+    (step "build the programs" tests/cargo.sh build --locked "${TESTED_PACKAGES[@]}" "${PROGRAMS[@]}" --test e2e </dev/null)
 )
 list_end_to_end_tests
 
@@ -117,7 +118,7 @@ list_end_to_end_tests
 set +e
 STEP_TIMINGS=$timings tests/idle.sh tests/run.sh --beside-the-tests 2>&1 | hold_output | (
     trap cat EXIT
-    step "end-to-end tests" run_end_to_end_tests </dev/null
+    (step "end-to-end tests" run_end_to_end_tests </dev/null)
 )
 status=$?
 [ $status -lt 128 ] || exit $status
