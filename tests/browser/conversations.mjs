@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { assertAccessible, assertNoOverflow } from './accessible.mjs';
 import { button, openDesk, region, waitForText } from './agent-desk.mjs';
 import { accept, offer, replyField, rest, tab, transcript } from './conversation-desk.mjs';
+import { withoutLiveUpdates } from './delays.mjs';
 import { launchWithTone, logIn, runScenario, visit, waitVisible } from './people.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -120,8 +121,14 @@ await runScenario(async () => {
   await waitVisible(tab(anna, 'E-mail').getByRole('img', { name: 'Unread messages: 1' }));
   await replyField(anna).press('Alt+Shift+J');
   await waitForText(transcript(anna), 'And the cup.');
-  await button(anna, 'Wait for customer').click();
+  await withoutLiveUpdates(anna, async () => {
+    const response = anna.waitForResponse('**/ActOnConversation');
+    await button(anna, 'Wait for customer').click();
+    await (await response).finished();
+    await waitVisible(anna.getByText(/E-mail · .* · Waiting for customer/));
+  });
   await waitVisible(button(anna, 'Waiting for customer: 1'));
+  await tab(anna, 'E-mail').waitFor({ state: 'detached' });
 
   // Petra reads along, whispers, takes over and returns the chat with a note.
   const petra = await logIn(await visit(browser, home), 'petra');

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { open } from './chromium.mjs';
+import { allowDelays } from './delays.mjs';
 import { giveEars, withMicrophone } from './ears.mjs';
 import { sine } from './sine.mjs';
 
@@ -37,6 +38,7 @@ export async function launchWithTone(hertz, extraFlags = []) {
 export async function visit(browser, address, locale = 'en-GB') {
   const context = await browser.newContext({ locale, permissions: ['microphone'], reducedMotion: 'reduce' });
   await giveEars(context);
+  await allowDelays(context);
   const page = await context.newPage();
   page.on('pageerror', (error) => { throw error; });
   // A script that fails to load leaves an empty page, which does not say why.
@@ -60,11 +62,14 @@ export async function pickAgent(within, search) {
   await within.getByRole('listbox').getByRole('option', { name: search }).click();
 }
 
-/** Runs a scenario. On failure, it prints the text of every open page. @param {() => Promise<void>} scenario */
+/** Runs a scenario. On failure, it prints the error, the line that failed and the text of every open page. @param {() => Promise<void>} scenario */
 export async function runScenario(scenario) {
   try {
     await scenario();
   } catch (error) {
+    // `make test` ends with the first lines of each failure.
+    const [message, ...details] = String(Object(error).stack ?? error).split('\n');
+    console.error([message, ...details.filter((line) => /^\s+at .*\.mjs:/.test(line) && !line.includes('node_modules'))].join('\n'));
     const pages = browsers.flatMap((browser) => browser.contexts()).flatMap((context) => context.pages());
     for (const frame of pages.flatMap((page) => page.frames())) console.error(`${frame.url()}: ${(await frame.innerText('body').catch(String)).replace(/\s+/g, ' ')}`);
     throw error;

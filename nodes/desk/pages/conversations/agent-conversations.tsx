@@ -24,12 +24,12 @@ const PANEL_ID = 'conversation-panel';
 
 /** Returns the IDs of the conversations that have a tab, and the one that is shown. */
 function useTabs(): { ids: string[], shown: string | undefined } {
-  const [{ session }, { selected }] = [useApp(), useWorkspace()];
+  const [{ session }, { selected, closing }] = [useApp(), useWorkspace()];
   const own = useOwnConversations().accepted.map(({ id }) => String(id));
   // A conversation that waits for the customer is not in the agent's live row. It keeps its tab while it is selected, because it
   // can begin to wait while the agent is typing.
   const [view] = useConversations(selected ? [selected] : []);
-  const isKept = selected !== '' && !own.includes(selected) && (!view || view.live?.agent === session.name);
+  const isKept = selected !== '' && selected !== closing && !own.includes(selected) && (!view || view.live?.agent === session.name);
   const ids = isKept ? [...own, selected] : own;
   return { ids, shown: ids.includes(selected) ? selected : ids[0] };
 }
@@ -37,7 +37,10 @@ function useTabs(): { ids: string[], shown: string | undefined } {
 export function AgentConversations({ agent }: { agent: DeskAgent }): VNode {
   const [workspace, { ids, shown }] = [useWorkspace(), useTabs()];
   const views = useConversations(ids);
-  useLayoutEffect(() => { if (workspace.selected !== (shown ?? '')) workspace.select(shown ?? ''); });
+  useLayoutEffect(() => {
+    if (!ids.includes(workspace.closing)) workspace.closing = '';
+    if (workspace.selected !== (shown ?? '')) workspace.select(shown ?? '');
+  });
   const neighbour = (step: number): string => ids.at((ids.indexOf(shown ?? '') + step) % ids.length) ?? '';
 
   function onKeyDown(event: KeyboardEvent): void {

@@ -106,7 +106,7 @@ function Actions({ conversation, isOwn, lastMessage }: { conversation: LiveConve
   }
 
   async function wait(): Promise<void> {
-    if (await finish('WAIT')) workspace.select('');
+    if (await finish('WAIT')) workspace.closeTab(id);
   }
 
   async function takeOver(): Promise<void> {

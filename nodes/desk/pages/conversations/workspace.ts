@@ -22,6 +22,8 @@ export class Workspace extends EventTarget {
   selected = sessionStorage.getItem(SELECTED_KEY) ?? '';
   /** The conversation whose composer takes the focus when it is next shown. */
   focusRequest = '';
+  /** The conversation that the user has set to wait, until its tab is gone. The live update that removes it can follow the response. */
+  closing = '';
 
   constructor(private readonly session: Session) {
     super();
@@ -33,6 +35,11 @@ export class Workspace extends EventTarget {
   select(id: string, { focus = false } = {}): void {
     [this.selected, this.focusRequest] = [id, focus ? id : ''];
     sessionStorage.setItem(SELECTED_KEY, id);
+    this.dispatchEvent(new Event('change'));
+  }
+
+  closeTab(id: string): void {
+    this.closing = id;
     this.dispatchEvent(new Event('change'));
   }
 

@@ -107,7 +107,8 @@ fn run_script_with_fixture<F>(
     });
     ensure!(
         script.wait()?.success() && done.is_ok(),
-        "{done:?}\n{}\n{}",
+        "{}{}\n{}",
+        done.err().map(|error| format!("{error:?}\n")).unwrap_or_default(),
         fs::read_to_string(output)?,
         cluster_of(fixture).logs()
     );
