@@ -190,7 +190,8 @@ async function deactivateDuringCall(page, token) {
   await page.getByRole('option', { name: /Tom Weber/ }).click();
   await eventually('the call is listed', async () => {
     await press(page, 'Search');
-    return page.getByRole('cell', { name: 'Tom Weber' }).isVisible();
+    // The next search would discard the response to this one.
+    return page.getByRole('cell', { name: 'Tom Weber' }).waitFor({ timeout: 3000 }).then(() => true, () => false);
   });
 
   await page.goto(`${home}/#users/tom`);

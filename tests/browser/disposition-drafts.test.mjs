@@ -95,6 +95,17 @@ test('a slow load does not overwrite a newer note', async () => {
   assert.equal(store.drafts.get('0a').note, 'new');
 });
 
+test("another tab's note appears if it is announced during a save", async () => {
+  const store = await withCalls('0a');
+  store.edit('0a', { note: 'Mine.' }, SAVE_DELAY_MS);
+  void store.save('0a');
+  await settle();
+  void store.load('0a');
+  await respond(updated({ note: 'Mine.' }));
+  for (let loads = 0; loads < 2 && requests.length; loads++) await respond(loaded('0a', { note: 'Mine. Theirs.' }));
+  assert.deepEqual([store.drafts.get('0a').note, requests], ['Mine. Theirs.', []]);
+});
+
 test('a save is retried while the server is unavailable, but not after a refusal', async (context) => {
   const store = await withCalls('0a');
   store.edit('0a', { disposition: 'Solved' }, 0);

@@ -87,6 +87,8 @@ export class DispositionDrafts extends EventTarget {
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>();
   /** For each call, the number of the first load whose values are not outdated. */
   readonly #firstCurrentLoad = new Map<string, number>();
+  /** The calls whose load began during a save. They are loaded again afterwards, because another tab may have changed them. */
+  readonly #postponedLoads = new Set<string>();
   #loads = 0;
   /** Saves run one after another, so that an older text cannot overwrite a newer one. */
   #lastSave = Promise.resolve();
@@ -102,6 +104,7 @@ export class DispositionDrafts extends EventTarget {
   /** Adds or refreshes a call's draft, if the call accepts a disposition. An empty `wantedCall` means the agent's latest call. */
   async load(wantedCall: string, known?: KnownCall): Promise<void> {
     const number = ++this.#loads;
+    if (this.#firstCurrentLoad.get(wantedCall) === Infinity) this.#postponedLoads.add(wantedCall);
     const reply = await rpc('Desk/GetDisposition', { call: wantedCall }).catch(() => undefined);
     // If the server is unreachable, the agent can still write a note, which is saved later.
     const call = reply?.call ?? wantedCall;
@@ -136,7 +139,7 @@ export class DispositionDrafts extends EventTarget {
 
   remove(call: string): void {
     clearTimeout(this.#timers.get(call));
-    for (const map of [this.drafts, this.errors, this.#timers, this.#firstCurrentLoad]) map.delete(call);
+    for (const map of [this.drafts, this.errors, this.#timers, this.#firstCurrentLoad, this.#postponedLoads]) map.delete(call);
     this.#publish();
   }
 
@@ -163,6 +166,7 @@ export class DispositionDrafts extends EventTarget {
     }
     this.#firstCurrentLoad.set(call, this.#loads + 1);
     this.#publish();
+    if (this.#postponedLoads.delete(call)) void this.load(call);
   }
 
   async #update(draft: Draft): Promise<Values> {
