@@ -1,7 +1,12 @@
-// Delays what a page hears from the desk. A change reaches a page twice, as a response and as a live update, and either may come first.
+// Delays the traffic between a page and the desk. A change reaches a page twice, as a response and as a live update, and either may come first.
 
 /** Optional delays in milliseconds for all pages, to find code and tests that depend on the order. */
-const DELAYS = { liveUpdates: Number(process.env['DELAY_LIVE_UPDATES'] ?? 0), responses: Number(process.env['DELAY_RESPONSES'] ?? 0) };
+const DELAYS = {
+  liveUpdates: Number(process.env['DELAY_LIVE_UPDATES'] ?? 0),
+  responses: Number(process.env['DELAY_RESPONSES'] ?? 0),
+  /** The requests that change something, which later reads then overtake. */
+  writes: Number(process.env['DELAY_WRITES'] ?? 0),
+};
 
 /** @param {import('playwright-core').BrowserContext} context */
 export const allowDelays = (context) => context.addInitScript(installDelays, DELAYS);
@@ -17,7 +22,7 @@ export async function withoutLiveUpdates(page, steps) {
 }
 
 /** Runs in a page before its own scripts. @param {typeof DELAYS} delays */
-function installDelays({ liveUpdates, responses }) {
+function installDelays({ liveUpdates, responses, writes }) {
   const pause = (/** @type {number} */ ms) => ms ? new Promise((resolve) => setTimeout(resolve, ms)) : undefined;
   /** @type {Promise<unknown>} */
   let delivered = Promise.resolve();
@@ -40,7 +45,10 @@ function installDelays({ liveUpdates, responses }) {
     }
   };
 
-  if (!responses) return;
+  if (!responses && !writes) return;
   const send = window.fetch;
-  window.fetch = (...request) => send(...request).finally(() => pause(responses));
+  window.fetch = async (url, options) => {
+    if (options?.method === 'POST' && !/\/(Get|List|Search|Wait)\w*$/.test(String(url))) await pause(writes);
+    return send(url, options).finally(() => pause(responses));
+  };
 }

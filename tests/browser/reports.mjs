@@ -109,7 +109,7 @@ async function checkStatistics(page) {
 async function checkSavedReports(page) {
   await page.getByRole('button', { name: 'Save report' }).click();
   await page.getByRole('dialog').getByLabel('Name').fill(UNSAFE_TITLE);
-  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+  await Promise.all([page.waitForResponse('**/SaveReport'), page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()]);
   await openTab(page, 'Saved');
   await page.reload();
   await waitForRow(page, 'Saved reports', `${UNSAFE_TITLE} Statistics This week`);
