@@ -2,7 +2,7 @@
 
 use api_types::v1::{ForecastOverrideList, HistoryQueryTask, ListForecastOverridesRequest};
 
-use super::{not_migrated, tenant_of};
+use super::tenant_of;
 use crate::{Database, Error};
 
 pub(super) async fn run(
@@ -10,8 +10,9 @@ pub(super) async fn run(
     task: &HistoryQueryTask,
     request: &ListForecastOverridesRequest,
 ) -> Result<ForecastOverrideList, Error> {
+    // No override can be stored before the migration.
     if !db.has_journal_tables().await? {
-        return Err(not_migrated("planning"));
+        return Ok(ForecastOverrideList::default());
     }
     db.planning(tenant_of(task)).override_list(&request.queue).await
 }
