@@ -10,3 +10,4 @@ mod first_call_tutorial;
 mod operator_runbooks;
 pub(crate) mod release_version;
 mod slow_network_link;
+mod tenant_flag;

@@ -13,6 +13,7 @@ use super::{
     apply_with_prune::{self, ApplyOptions},
     audio_files, audio_prompt_command,
     config_files::{self, ConfigFileArgs},
+    other_tenants,
 };
 use crate::{
     cli_error::CliError,
@@ -125,10 +126,19 @@ pub(super) async fn send(
     // Never retry a request that deletes resources (`--prune`). The request states how many
     // deletions the user confirmed, and that number would be wrong if the first attempt had
     // succeeded.
-    match request.dry_run || request.remove == 0 {
-        true => cluster.send("apply", request, AdminClient::apply).await,
-        false => cluster.send_once("apply", request, AdminClient::apply).await,
+    let mut reply = match request.dry_run || request.remove == 0 {
+        true => cluster.send("apply", request, AdminClient::apply).await?,
+        false => cluster.send_once("apply", request, AdminClient::apply).await?,
+    };
+
+    if let Some(outside) = other_tenants::describe_changes(&reply, cluster) {
+        let message = format!(
+            "this changes {outside}; --tenant has no effect on files, whose documents belong to \
+             `main` unless they have the field `tenant`"
+        );
+        reply.warnings.push(DocumentError { message, ..DocumentError::default() });
     }
+    Ok(reply)
 }
 
 /// Applies configuration files with default options and returns the server's reply.

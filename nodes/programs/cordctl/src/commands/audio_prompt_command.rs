@@ -140,9 +140,10 @@ async fn updated_prompt(
     wording: PromptTranslation,
     cluster: &mut ClusterConnection,
 ) -> Result<proto::v1::Document, CliError> {
+    let tenant = tenant_of(cluster);
     let request = GetDocumentsRequest { kind: "Prompt".to_owned(), name: name.to_owned() };
     let known = match cluster.send("prompt add", request, AdminClient::get_documents).await {
-        Ok(mut reply) => reply.documents.pop(),
+        Ok(reply) => reply.documents.into_iter().find(|document| document.tenant == tenant),
         Err(CliError::NotFound { .. }) => None,
         Err(error) => return Err(error),
     };
@@ -151,6 +152,7 @@ async fn updated_prompt(
             name: name.to_owned(),
             wordings: Vec::new(),
         })),
+        tenant,
         ..proto::v1::Document::default()
     });
     if let Some(document::Kind::Prompt(prompt)) = &mut document.kind {
@@ -161,8 +163,13 @@ async fn updated_prompt(
     Ok(document)
 }
 
+/// Returns the wire name of the one tenant whose prompts a command covers.
+fn tenant_of(cluster: &ClusterConnection) -> String {
+    TenantName::new(&cluster.tenant()).wire_name().to_owned()
+}
+
 async fn fetch_prompts(cluster: &mut ClusterConnection) -> Result<Vec<PromptRow>, CliError> {
-    let tenant = TenantName::new(&cluster.tenant()).wire_name().to_owned();
+    let tenant = tenant_of(cluster);
     Ok(cluster
         .send("prompt list", ListPromptsRequest { tenant }, SoundsClient::list_prompts)
         .await?

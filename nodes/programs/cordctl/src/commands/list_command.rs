@@ -24,7 +24,10 @@ use crate::{
 const SHARED_FIELDS: [&str; 6] = ["from", "until", "date", "channel", "page_size", "page_token"];
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
-/// Print a list from the history database, with every field of its rows.
+/// Print a list from the history database.
+///
+/// The table has a column for each field of a row. Fields that are lists or objects need `-o wide`,
+/// and are best read as JSON.
 ///
 /// JSON output is an array of rows. Their fields are those of the gRPC API, and times are Unix
 /// milliseconds.
@@ -100,7 +103,11 @@ fn subcommand(query: &Query) -> Command {
     }
 
     // The shared flags bring their own description.
-    command.about(query.description).long_about(None)
+    let default_period = match query.starts_today {
+        true => " Without --from or --date, the period begins today.",
+        false => "",
+    };
+    command.about(format!("{}{default_period}", query.description)).long_about(None)
 }
 
 fn flag(parameter: &Parameter) -> Arg {

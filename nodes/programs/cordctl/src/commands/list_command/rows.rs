@@ -84,6 +84,11 @@ macro_rules! lists {
 
             impl TableRow for $Rpc {
                 const COLUMNS: &'static [TableColumn<Self>] = &[$(column!($name $header $kind $nested)),*];
+
+                fn name(&self) -> String {
+                    let first = Self::COLUMNS.iter().find(|column| column.header != "TENANT");
+                    first.map(|column| column.csv_cell(self)).unwrap_or_default()
+                }
             }
         )*
     };
@@ -142,6 +147,13 @@ mod tests {
         let json = serde_json::to_value(row.to_json()).expect("the row is valid JSON");
         assert_eq!(json["logged_in_ms"], 1_500);
         assert_eq!(json["breaks"][0]["reason"], "lunch");
+    }
+
+    #[test]
+    fn name_is_not_the_tenant() {
+        let activity =
+            v1::AgentActivity { tenant: "main".into(), agent: "anna".into(), ..Default::default() };
+        assert_eq!(ListAgentActivity(activity).name(), "anna");
     }
 
     #[test]
