@@ -34,7 +34,7 @@ function installDelays({ liveUpdates, responses, writes }) {
   });
 
   window.WebSocket = class extends WebSocket {
-    constructor(/** @type {string | URL} */ url, /** @type {string[]} */ protocols = []) {
+    constructor(/** @type {string | URL} */ url, /** @type {string | string[]} */ protocols = []) {
       super(url, protocols);
       if (!String(url).includes('/live')) return;
       this.addEventListener('message', (event) => {
