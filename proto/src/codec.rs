@@ -8,7 +8,7 @@ use std::marker::PhantomData;
 use bytes::{Buf as _, BufMut as _, Bytes};
 use tonic::{
     Status,
-    codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
+    codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
 };
 
 /// The protobuf encoding of a message. Every request and response of an RPC implements it.
@@ -59,11 +59,22 @@ pub(crate) use impl_wire_format;
 
 /// A codec that sends messages of the type `Out` and receives those of the type `In`.
 #[derive(Debug)]
-pub struct WireCodec<Out, In>(PhantomData<fn(Out) -> In>);
+pub struct WireCodec<Out, In> {
+    buffers: BufferSettings,
+    messages: PhantomData<fn(Out) -> In>,
+}
+
+impl<Out, In> WireCodec<Out, In> {
+    /// Creates a codec whose buffers have other sizes than tonic's default.
+    #[must_use]
+    pub const fn with_buffers(buffers: BufferSettings) -> Self {
+        Self { buffers, messages: PhantomData }
+    }
+}
 
 impl<Out, In> Default for WireCodec<Out, In> {
     fn default() -> Self {
-        Self(PhantomData)
+        Self::with_buffers(BufferSettings::default())
     }
 }
 
@@ -74,11 +85,11 @@ impl<Out: WireFormat, In: WireFormat> Codec for WireCodec<Out, In> {
     type Decoder = Self;
 
     fn encoder(&mut self) -> Self {
-        Self::default()
+        Self::with_buffers(self.buffers)
     }
 
     fn decoder(&mut self) -> Self {
-        Self::default()
+        Self::with_buffers(self.buffers)
     }
 }
 
@@ -90,6 +101,10 @@ impl<Out: WireFormat, In> Encoder for WireCodec<Out, In> {
         buffer.put_slice(&message.to_wire());
         Ok(())
     }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        self.buffers
+    }
 }
 
 impl<Out, In: WireFormat> Decoder for WireCodec<Out, In> {
@@ -98,5 +113,9 @@ impl<Out, In: WireFormat> Decoder for WireCodec<Out, In> {
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<In>, Status> {
         In::from_wire(buffer.copy_to_bytes(buffer.remaining())).map(Some)
+    }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        self.buffers
     }
 }

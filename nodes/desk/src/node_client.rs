@@ -1,6 +1,7 @@
 //! Forwards gRPC requests to the cluster as raw bytes, failing over between nodes.
 
 use std::{
+    error::Error as _,
     hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     net::IpAddr,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
@@ -9,14 +10,15 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use axum::http::uri::PathAndQuery;
-use bytes::{Buf as _, BufMut as _, Bytes};
+use bytes::Bytes;
 use futures::{Stream, stream};
 use mtls::{BROWSER_ADDRESS_HEADER, ClusterTls, ExpectedServerIdentity, SESSION_HEADER};
+use proto::codec::WireCodec;
 use tokio::time::{Instant, timeout};
 use tonic::{
     Code, ConnectError, Request, Status, Streaming,
     client::Grpc,
-    codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
+    codec::BufferSettings,
     metadata::{AsciiMetadataValue, MetadataMap},
     transport::{Channel, Endpoint},
 };
@@ -271,6 +273,10 @@ impl NodeConnectionPool {
         let mut last_error = Status::unavailable(
             "no node is reachable; check that the nodes in --nodes are running",
         );
+        // What a node answers, for example that the database is down, says more than the failure to
+        // reach another one.
+        let mut last_answer = None;
+
         let count = self.all.len();
         for step in 0..count {
             let index = from.wrapping_add(step) % count;
@@ -287,8 +293,9 @@ impl NodeConnectionPool {
                 Ok(Err(status)) if is_slow && status.code() == Code::DeadlineExceeded => {
                     return Err(status);
                 }
-                Ok(Err(status)) if is_retryable(status.code()) => last_error = status,
-                Ok(Err(status)) => return Err(status),
+                Ok(Err(status)) if !is_retryable(status.code()) => return Err(status),
+                Ok(Err(status)) if status.source().is_none() => last_answer = Some(status),
+                Ok(Err(status)) => last_error = status,
                 Err(_) if grpc_request.is_mutating => return Err(unknown_outcome()),
                 Err(_) => last_error = Status::unavailable("the request to the node timed out"),
             }
@@ -296,7 +303,7 @@ impl NodeConnectionPool {
                 break;
             }
         }
-        Err(last_error)
+        Err(last_answer.unwrap_or(last_error))
     }
 }
 
@@ -326,8 +333,8 @@ fn unknown_outcome() -> Status {
 
 /// Returns true if the request may have reached a node but its outcome is unknown.
 fn may_have_been_applied(status: &Status) -> bool {
-    let source = std::error::Error::source(status);
-    let mut causes = std::iter::successors(source, |cause| cause.source());
+    let source = status.source();
+    let mut causes = std::iter::successors(source, |&cause| cause.source());
     source.is_some() && !causes.any(|cause| cause.is::<ConnectError>())
 }
 
@@ -381,56 +388,12 @@ async fn send(
     let sending = async {
         let mut client = Grpc::new(channel).max_decoding_message_size(RESPONSE_BYTES_MAX);
         client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
+        let codec = WireCodec::with_buffers(BufferSettings::new(BUFFER_BYTES, BUFFER_BYTES));
         let (metadata, mut rest, _) =
-            client.streaming(request, path.clone(), RawBytesCodec).await?.into_parts();
+            client.streaming(request, path.clone(), codec).await?.into_parts();
         Ok::<_, Status>(GrpcResponse { metadata, first: rest.message().await?, rest })
     };
     let result = sending.await;
     telemetry::set_rpc_result(&span, &result);
     result
-}
-
-/// A gRPC codec that passes messages through as raw bytes.
-struct RawBytesCodec;
-
-impl Codec for RawBytesCodec {
-    type Encode = Bytes;
-    type Decode = Bytes;
-    type Encoder = Self;
-    type Decoder = Self;
-
-    fn encoder(&mut self) -> Self {
-        Self
-    }
-
-    fn decoder(&mut self) -> Self {
-        Self
-    }
-}
-
-impl Encoder for RawBytesCodec {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn encode(&mut self, item: Bytes, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        buffer.put(item);
-        Ok(())
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        BufferSettings::new(BUFFER_BYTES, BUFFER_BYTES)
-    }
-}
-
-impl Decoder for RawBytesCodec {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        BufferSettings::new(BUFFER_BYTES, BUFFER_BYTES)
-    }
 }

@@ -218,3 +218,13 @@ async fn csv_export_has_all_pages_or_ends_abnormally() {
     let broken = send(desk, "GET /contacts?format=csv&queue=broken", BEARER, "").await;
     assert!(broken.contains("chunked") && !broken.ends_with(LAST_CHUNK), "{broken}");
 }
+
+#[tokio::test]
+async fn a_node_that_is_down_does_not_hide_the_error_of_another() {
+    let node = start_node().await;
+    for nodes in [[node, unused_address()], [unused_address(), node]] {
+        let response = send(start_desk(&nodes).await, "GET /reports/contacts", BEARER, "").await;
+        assert!(response.starts_with("http/1.1 503 "), "{response}");
+        assert!(response.contains("the database is down"), "{response}");
+    }
+}
