@@ -12,6 +12,7 @@ use node::{
 use node_api::{
     audit_layer::{AuditLayer, AuditTrailService},
     idempotency_layer::IdempotencyLayer,
+    long_errors,
     refusal_audit::RefusalAudit,
     session_auth_layer::SessionAuthLayer,
     tracing_layer::TracedService,
@@ -19,7 +20,7 @@ use node_api::{
 use node_tasks::FeatureTasks;
 use proto::v1::{audit_trail_server::AuditTrailServer, idempotency_server::IdempotencyServer};
 use tonic::service::RoutesBuilder;
-use tower::Layer as _;
+use tower::{Layer as _, util::MapResponse};
 
 /// Runs a node until `stop` resolves, then transfers its Raft leaderships and shuts down.
 ///
@@ -99,5 +100,6 @@ fn with_layers(mut routes: RoutesBuilder, context: &NodeContext) -> impl GrpcSer
         .with_authenticator(Arc::new(SessionAuthLayer(authenticator.clone())));
     let audit = AuditLayer::new(shards.clone(), MESSAGE_BYTES_MAX);
     let handlers = idempotency.layer(routes.routes().prepare());
-    TracedService(authorization.layer(audit.layer(handlers)))
+    let traced = TracedService(authorization.layer(audit.layer(handlers)));
+    MapResponse::new(traced, long_errors::shorten)
 }

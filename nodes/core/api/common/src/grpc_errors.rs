@@ -4,12 +4,8 @@ use node::task_dispatcher::WorkerTaskError;
 use proto::v1::{Rejection, RejectionCode};
 use tonic::Status;
 
-/// A status travels in an HTTP/2 header, and a client drops the connection if that is too large.
-const NAME_CHARS_MAX: usize = 256;
-
 /// Reports a missing object, with the `cordctl` command that lists the existing ones.
 pub fn not_found_status(what: &str, name: &str, list: &str) -> Status {
-    let name: String = name.chars().take(NAME_CHARS_MAX).collect();
     Status::not_found(format!(
         "there is no {what} {name:?}; run `cordctl {list}` to see the available ones"
     ))

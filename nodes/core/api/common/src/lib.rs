@@ -1,7 +1,7 @@
 //! What all gRPC services for users share (ADR 0150).
 //!
-//! - **The layers** that each request passes, in order: [`tracing_layer`], authorization with
-//!   [`session_auth_layer`] and [`refusal_audit`], [`audit_layer`] and [`idempotency_layer`].
+//! - **The layers** that each request passes, in order: [`long_errors`], [`tracing_layer`], authorization
+//!   with [`session_auth_layer`] and [`refusal_audit`], [`audit_layer`] and [`idempotency_layer`].
 //! - **What a request may reach**: [`tenant_scope`], [`access_control`] and [`feature_gates`].
 //! - **Reading the cluster**: [`cluster_querier`].
 
@@ -15,6 +15,7 @@ pub mod feature_gates;
 pub mod grpc_errors;
 pub mod idempotency_layer;
 pub mod large_requests;
+pub mod long_errors;
 pub mod page_tokens;
 pub mod read_audit;
 pub mod refusal_audit;
