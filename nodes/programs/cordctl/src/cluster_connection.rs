@@ -122,9 +122,10 @@ impl ClusterConnection {
             Ok(NodeConnection { address, channel })
         });
         let tenant = options.tenant.as_deref().filter(|name| !name.is_empty()).map(|name| {
-            name.parse().map_err(|_| {
+            name.parse().ok().filter(|_| config::limits::is_name(name)).ok_or_else(|| {
                 CliError::Usage(format!(
-                    "--tenant: {name:?} is not a valid tenant name; see `cordctl tenant list`"
+                    "--tenant: a tenant's name has {}; see `cordctl tenant list`",
+                    config::limits::NAME_ALLOWED
                 ))
             })
         });

@@ -35,8 +35,8 @@ pub struct ConnectionOptions {
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
     /// that `delete`, `contact`, `recording`, `legal-hold`, `transcript`, `campaign`, `do-not-call`, `sms`,
     /// `conversation`, `forecast`, `shift`, `list`, `prompt`, `agent activity` and `token create` act only on the default tenant, `main`, and `forget` needs the
-    /// flag if there are several tenants. The flag does not narrow `apply`, whose documents name their tenants, or the lists
-    /// of `history` and `audit`; use `audit search` for one tenant.
+    /// flag if there are several tenants. The flag does not narrow `apply`, whose documents name their tenants, or the list
+    /// of `audit`; use `audit search` for one tenant.
     #[arg(long, global = true, value_name = "NAME")]
     pub tenant: Option<String>,
     /// Total time in seconds to wait for a response, across all the nodes that cordctl tries. The

@@ -70,6 +70,7 @@ pub use plans::config_pruning::{PrunableDocuments, prune};
 pub use plans::document_deletion::{draining_queues, plan_queue_drain, plan_removal};
 pub use plans::flow_drafts::{DraftSummary, check_draft, draft_bytes, plan_draft};
 pub use plans::mobile_forwarding::{is_mobile_change, plan_mobile_forwarding};
+pub use plans::other_tenants::describe_changes_outside;
 pub use plans::shortened_retention::ShortenedRetention;
 pub use plans::single_document::{etag, etag_after, merge_patch};
 pub use plans::submitted_files::format_error;

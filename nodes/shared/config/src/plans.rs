@@ -8,6 +8,7 @@ pub(crate) mod config_pruning;
 pub(crate) mod document_deletion;
 pub(crate) mod flow_drafts;
 pub(crate) mod mobile_forwarding;
+pub(crate) mod other_tenants;
 pub(crate) mod scim_ownership;
 pub(crate) mod shortened_retention;
 pub(crate) mod single_document;

@@ -29,7 +29,11 @@ fn changes_stay_in_the_selected_tenant() -> anyhow::Result<()> {
     add_prompt("acme", "hello", 200)?;
     let version = add_prompt("", "hello", 300)?["version"].to_string();
     ensure!(lengths("main")? == [300] && lengths("acme")? == [200]);
-    ensure!(add_prompt("nobody", "hello", 400).is_err());
+    for tenant in ["nobody", "äcme", &"x".repeat(20_000)] {
+        ensure!(add_prompt(tenant, "hello", 400).is_err());
+        let refusal = cluster.cordctl(&["history", "restore", &version, "--tenant", tenant])?;
+        ensure!(combined_output(&refusal).contains("`cordctl tenant list`"), "{refusal:?}");
+    }
 
     // A version is restored for one tenant only if the others have not changed since.
     let restore = ["history", "restore", &version, "--yes", "--tenant", "acme"];
@@ -40,6 +44,18 @@ fn changes_stay_in_the_selected_tenant() -> anyhow::Result<()> {
     let refusal = combined_output(&cluster.cordctl(&restore)?);
     ensure!(refusal.contains("outside the tenant acme: Prompt hello of main"), "{refusal}");
     ensure!(lengths("main")? == [600]);
+
+    // The history shows only the selected tenant, and the audit log says that it does not.
+    for command in [&["history"][..], &["history", "diff", &version]] {
+        let shown = |tenant: &str| cluster.query(&[command, &["--tenant", tenant]].concat());
+        let of_main = r#""tenant":"main""#;
+        ensure!(shown("")?.to_string().contains(of_main));
+        ensure!(shown("main")?.to_string().contains(of_main));
+        ensure!(!shown("acme")?.to_string().contains(of_main));
+        ensure!(shown("nobody").is_err());
+    }
+    let audit = combined_output(&cluster.cordctl(&["audit", "--tenant", "acme"])?);
+    ensure!(audit.contains("warning: this list covers all tenants"), "{audit}");
 
     for (document, warnings) in [("name: a, tenant: acme", 0), ("name: b", 1)] {
         fs::write(path("queue.yaml"), format!("{{ kind: Queue, {document} }}"))?;

@@ -9,14 +9,21 @@ use node::{
     directory::{Directory, VersionFilter},
     shard_router::ELECTION_WAIT,
 };
-use node_api::feature_gates::{VersionedFeature, require_feature};
+use node_api::{
+    feature_gates::{VersionedFeature, require_feature},
+    grpc_errors::not_found_status,
+    tenant_scope::TenantScope,
+};
 use proto::v1::{
-    ApplyReply, GetVersionChangesRequest, ListVersionsRequest, RestoreVersionRequest, VersionList,
+    ApplyReply, DocumentError, GetVersionChangesRequest, ListVersionsRequest,
+    RestoreVersionRequest, VersionList,
 };
 use tonic::{Request, Response, Status};
 
 use crate::{
-    config_change::{ConfigChangeOptions, CurrentConfig, leader_client, with_audit_outcome},
+    config_change::{
+        ConfigChangeOptions, ConfigPlanResult, CurrentConfig, leader_client, with_audit_outcome,
+    },
     config_edit_permissions::{ConfigEditPermissions, submitter_of},
     config_manager::ConfigManager,
 };
@@ -30,7 +37,7 @@ impl ConfigManager {
         &self,
         request: Request<ListVersionsRequest>,
     ) -> Result<Response<VersionList>, Status> {
-        let tenant = own_tenant(&request);
+        let tenant = selected_tenant(&request)?;
         let local = |request| async move {
             let permit = self.validation.acquire().await?;
             let filter = self.version_filter(tenant, request).await?;
@@ -54,7 +61,7 @@ impl ConfigManager {
         &self,
         request: Request<GetVersionChangesRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
-        let tenant = own_tenant(&request);
+        let tenant = selected_tenant(&request)?;
         let local = |GetVersionChangesRequest { from, to }| async move {
             let filter = self.version_filter(tenant, ListVersionsRequest::default()).await?;
             let options = ConfigChangeOptions {
@@ -89,8 +96,10 @@ impl ConfigManager {
         by: String,
     ) -> Result<Response<ApplyReply>, Status> {
         request.get_mut().by = by;
+        let tenant = selected_tenant(&request)?;
         let editor = ConfigEditPermissions::of(&mut request);
         let local = |RestoreVersionRequest { number, dry_run, by, note }| async move {
+            let tenant = self.version_filter(tenant, ListVersionsRequest::default()).await?.tenant;
             let options = ConfigChangeOptions {
                 dry_run,
                 by,
@@ -102,7 +111,8 @@ impl ConfigManager {
             let plan = move |current: &CurrentConfig| {
                 let mut then = current.documents_at(number)?;
                 restrict_deleted_users(current, &mut then);
-                config::plan_rollback(&current.documents, &then, number)
+                let plan = config::plan_rollback(&current.documents, &then, number)?;
+                require_one_tenant(tenant.as_ref().map(TenantName::as_ref), plan, number)
             };
             self.change_as_leader(options, plan).await.map(Response::new)
         };
@@ -115,29 +125,50 @@ impl ConfigManager {
             .map(with_audit_outcome)
     }
 
+    /// Fails if the tenant does not exist.
     async fn version_filter(
         &self,
         tenant: Option<TenantName>,
         request: ListVersionsRequest,
     ) -> Result<VersionFilter, Status> {
         let read = move |directory: &Directory| {
-            let since_ms =
-                tenant.as_ref().map_or(0, |name| directory.tenant_created_at_ms(name.as_ref()));
-            VersionFilter { tenant, since_ms, request }
+            let name = tenant.as_ref().map(TenantName::as_ref);
+            if let Some(name) = name
+                && !directory.tenants().any(|row| row.tenant_name() == name)
+            {
+                return Err(not_found_status("tenant", name.display_name(), "tenant list"));
+            }
+            let since_ms = name.map_or(0, |name| directory.tenant_created_at_ms(name));
+            Ok(VersionFilter { tenant, since_ms, request })
         };
         let filter = self.querier.shards.queries().read_directory_as_leader(read).await;
-        filter.map_err(|_| election_status())
+        filter.map_err(|_| election_status())?
     }
 }
 
-/// Returns the tenant to which a client is limited. Certificates and the users of the default tenant
-/// manage the whole cluster.
-fn own_tenant<T>(request: &Request<T>) -> Option<TenantName> {
-    match submitter_of(request) {
-        ConfigSubmitter::Tenant(tenant) if !tenant.is_empty() => {
-            Some(TenantName::new(&tenant).into_owned())
-        }
-        _ => None,
+/// Returns the tenant to which a request is limited: a user's own, or the one that a client with a
+/// certificate names. The users of the default tenant manage the whole cluster.
+fn selected_tenant<T>(request: &Request<T>) -> Result<Option<TenantName>, Status> {
+    if matches!(submitter_of(request), ConfigSubmitter::Tenant(own) if own.is_empty()) {
+        return Ok(None);
+    }
+    Ok(TenantScope::of(request)?.tenant().map(TenantName::into_owned))
+}
+
+/// Refuses a rollback to the version `number` that would reach beyond the selected tenant.
+fn require_one_tenant(
+    selected: Option<TenantName<&str>>,
+    plan: ConfigChangePlan,
+    number: u64,
+) -> ConfigPlanResult {
+    match selected.and_then(|tenant| config::describe_changes_outside(tenant, &plan.changes)) {
+        Some(outside) => Err(vec![DocumentError {
+            document: format!("version {number}"),
+            message: format!("restoring it would change {outside}"),
+            allowed: "a restore of all tenants, with --tenant \"\"".to_owned(),
+            ..DocumentError::default()
+        }]),
+        None => Ok(plan),
     }
 }
 

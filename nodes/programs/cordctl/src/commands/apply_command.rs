@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use api_types::TenantName;
 use clap::Args;
 use proto::v1::{
     ApplyReply, ApplyRequest, DocumentChange, DocumentError, FieldChange, SourceFile,
@@ -13,7 +14,6 @@ use super::{
     apply_with_prune::{self, ApplyOptions},
     audio_files, audio_prompt_command,
     config_files::{self, ConfigFileArgs},
-    other_tenants,
 };
 use crate::{
     cli_error::CliError,
@@ -131,7 +131,11 @@ pub(super) async fn send(
         false => cluster.send_once("apply", request, AdminClient::apply).await?,
     };
 
-    if let Some(outside) = other_tenants::describe_changes(&reply, cluster) {
+    let selected = cluster.tenant();
+    if !selected.is_empty()
+        && let Some(outside) =
+            config::describe_changes_outside(TenantName::new(&selected), &reply.changes)
+    {
         let message = format!(
             "this changes {outside}; --tenant has no effect on files, whose documents belong to \
              `main` unless they have the field `tenant`"

@@ -118,6 +118,11 @@ pub(crate) async fn run(
     if args.verify {
         return verify(&lines, output);
     }
+    if !cluster.tenant().is_empty() {
+        eprintln!(
+            "warning: this list covers all tenants; for one tenant, use `cordctl audit search`"
+        );
+    }
     output.list(cluster.tenant_scope(), lines)
 }
 

@@ -6,7 +6,7 @@ use proto::v1::{
     RestoreVersionRequest, VersionChange, admin_client::AdminClient,
 };
 
-use super::{apply_command, apply_with_prune, confirmation_prompt, other_tenants};
+use super::{apply_command, apply_with_prune, confirmation_prompt};
 use crate::{
     cli_error::CliError,
     cluster_connection::{ClusterConnection, current_user},
@@ -121,15 +121,11 @@ pub(crate) async fn run(
         Some(ConfigHistoryCommand::Restore { number, yes, dry_run, note }) => {
             let note = note.unwrap_or_default();
             let request = RestoreVersionRequest { number, dry_run, by: current_user(), note };
-            let asks = !yes && !dry_run && confirmation_prompt::is_interactive();
-            if asks || !cluster.tenant().is_empty() {
+            if !yes && !dry_run && confirmation_prompt::is_interactive() {
                 let preview =
                     restore(RestoreVersionRequest { dry_run: true, ..request.clone() }, cluster)
                         .await?;
-                require_one_tenant(&preview, cluster)?;
-                if asks {
-                    apply_with_prune::confirm_removals("history restore", &preview)?;
-                }
+                apply_with_prune::confirm_removals("history restore", &preview)?;
             }
             apply_command::show(&restore(request, cluster).await?, dry_run, output)
         }
@@ -144,15 +140,6 @@ async fn restore(
         "restore",
         cluster.send("history restore", request, AdminClient::restore_version).await?,
     )
-}
-
-fn require_one_tenant(preview: &ApplyReply, cluster: &ClusterConnection) -> Result<(), CliError> {
-    match other_tenants::describe_changes(preview, cluster) {
-        Some(outside) => Err(CliError::Local(format!(
-            "history restore: this would change {outside}; to restore all tenants, use --tenant \"\""
-        ))),
-        None => Ok(()),
-    }
 }
 
 fn reject_errors(subcommand: &str, reply: ApplyReply) -> Result<ApplyReply, CliError> {

@@ -43,7 +43,6 @@ mod login_password;
 pub(crate) mod man_pages;
 pub(crate) mod node_command;
 mod number_lookup;
-mod other_tenants;
 mod planning_import;
 pub(crate) mod queue_command;
 mod record_stream;
