@@ -48,6 +48,8 @@ fn programs_status_metrics_and_backups_name_the_commit() -> anyhow::Result<()> {
     cluster.query(&["backup", "save", &file])?;
     let backup = cluster.query(&["backup", "inspect", &file])?;
     ensure!(backup["release"] == release, "{backup}");
+    let table = cluster.cordctl(&["backup", "inspect", &file])?.stdout;
+    ensure!(String::from_utf8(table)?.contains(&format!("created by release {release}")));
     Ok(())
 }
 

@@ -377,6 +377,10 @@ fn show(view: &BackupSummary, output: OutputRenderer) -> Result<String, CliError
                 [text_cell(label(&part.name)), number_cell(part.bytes), number_cell(part.calls)]
             }),
         );
+        page.line(format_args!(
+            "created by release {} at cluster version {}",
+            view.release, view.rules
+        ));
         for missing_audio in &view.lacks {
             page.line(format_args!(
                 "warning: the backup is missing the audio of {}",
