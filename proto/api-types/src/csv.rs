@@ -4,10 +4,33 @@
 /// Characters that start a spreadsheet formula, in ASCII and full-width form.
 const FORMULA_PREFIXES: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
-/// Formats one CSV line, including its CRLF.
+/// A cell that is quoted and escaped for a CSV line.
+#[derive(Debug)]
+pub struct Cell(String);
+
+impl From<String> for Cell {
+    fn from(text: String) -> Self {
+        Self(quote(&escape_formula(text)))
+    }
+}
+
+/// A number is not escaped, because a negative one would become text.
+impl From<i64> for Cell {
+    fn from(number: i64) -> Self {
+        Self(number.to_string())
+    }
+}
+
+/// Formats one CSV line of texts, including its CRLF.
 #[must_use]
 pub fn line(cells: impl IntoIterator<Item = String>) -> String {
-    let cells: Vec<String> = cells.into_iter().map(|cell| quote(&escape_formula(cell))).collect();
+    join(cells.into_iter().map(Cell::from))
+}
+
+/// Formats one CSV line of texts and numbers, including its CRLF.
+#[must_use]
+pub fn join(cells: impl IntoIterator<Item = Cell>) -> String {
+    let cells: Vec<String> = cells.into_iter().map(|cell| cell.0).collect();
     cells.join(",") + "\r\n"
 }
 

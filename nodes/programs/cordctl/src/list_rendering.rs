@@ -77,7 +77,7 @@ impl OutputRenderer {
         let key = |row: &T| {
             column.map_or_else(|| json_key(row, field), |column| Some(column.sort_key(row)))
         };
-        if let (None, Some(None)) = (column, rows.first().map(key)) {
+        if !rows.is_empty() && rows.iter().all(|row| key(row).is_none()) {
             return Err(unknown_column::<T>(field));
         }
         rows.sort_by_cached_key(|row| {
@@ -110,15 +110,16 @@ fn names_column(head: &str, field: &str) -> bool {
     plain(head) == plain(field)
 }
 
-/// Returns the sort key for a JSON field, or `None` if the field does not exist.
+/// Returns the sort key for a JSON field, such as `metrics.silence_ms`, or `None` if the field does not exist.
 fn json_key<T: TableRow>(row: &T, field: &str) -> Option<RowSortKey> {
     let value = serde_json::to_value(row.to_json()).ok()?;
-    Some(match value.get(field)? {
+    Some(match field.split('.').try_fold(&value, |object, name| object.get(name))? {
         serde_json::Value::Null => RowSortKey::Empty,
         serde_json::Value::Bool(flag) => RowSortKey::Number((*flag).into()),
         serde_json::Value::String(text) => RowSortKey::text(text),
         other => {
-            other.as_u64().map_or_else(|| RowSortKey::text(&other.to_string()), RowSortKey::Number)
+            let number = other.as_number().and_then(serde_json::Number::as_i128);
+            number.map_or_else(|| RowSortKey::text(&other.to_string()), RowSortKey::Number)
         }
     })
 }
@@ -146,8 +147,9 @@ fn to_csv<T: TableRow>(rows: &[T]) -> String {
         tenant_cell("TENANT").into_iter().chain(columns.iter().map(|column| column.csv_header())),
     );
     for row in rows {
-        let cells = columns.iter().map(|column| sanitize(&column.csv_cell(row)));
-        text.push_str(&csv::line(tenant_cell(row.tenant()).into_iter().chain(cells)));
+        let cells = columns.iter().map(|column| column.escaped_csv_cell(row));
+        let tenant = tenant_cell(row.tenant()).map(csv::Cell::from);
+        text.push_str(&csv::join(tenant.into_iter().chain(cells)));
     }
     text
 }

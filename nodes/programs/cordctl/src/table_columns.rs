@@ -2,11 +2,14 @@
 
 use std::cmp::Ordering;
 
+use api_types::csv;
+
 use crate::{
     output_rendering::{
         TableCell, format_duration, format_percent, format_range, number_cell, or_dash, state_cell,
         text_cell,
     },
+    terminal_text::sanitize,
     time_zone,
 };
 
@@ -35,6 +38,8 @@ enum ColumnValueGetter<T> {
     State(fn(&T) -> String),
     /// An integer count.
     Count(fn(&T) -> Option<u64>),
+    /// An integer that can be negative.
+    Signed(fn(&T) -> i64),
     /// A duration in milliseconds.
     Duration(fn(&T) -> Option<u64>),
     /// A ratio in thousandths, shown as a percentage.
@@ -51,7 +56,7 @@ enum ColumnValueGetter<T> {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RowSortKey {
     /// Sorts numerically.
-    Number(u64),
+    Number(i128),
     /// Sorts alphabetically, ignoring case.
     Text(String),
     /// An empty cell, which sorts last.
@@ -92,6 +97,11 @@ impl<T> TableColumn<T> {
     /// Creates a column of integer counts.
     pub const fn count(header: &'static str, getter: fn(&T) -> Option<u64>) -> Self {
         Self::new(header, ColumnValueGetter::Count(getter))
+    }
+
+    /// Creates a column of integers that can be negative.
+    pub const fn signed(header: &'static str, getter: fn(&T) -> i64) -> Self {
+        Self::new(header, ColumnValueGetter::Signed(getter))
     }
 
     /// Creates a column of durations in milliseconds.
@@ -155,6 +165,7 @@ impl<T> TableColumn<T> {
             ColumnValueGetter::Text(getter) => text_cell(self.label.unwrap_or(*getter)(row)),
             ColumnValueGetter::State(getter) => state_cell(self.label.unwrap_or(*getter)(row)),
             ColumnValueGetter::Count(getter) => number_cell(or_dash(getter(row))),
+            ColumnValueGetter::Signed(getter) => number_cell(getter(row)),
             ColumnValueGetter::Duration(getter) => {
                 number_cell(or_dash(getter(row).map(format_duration)))
             }
@@ -182,6 +193,7 @@ impl<T> TableColumn<T> {
             ColumnValueGetter::Text(_)
             | ColumnValueGetter::State(_)
             | ColumnValueGetter::Count(_)
+            | ColumnValueGetter::Signed(_)
             | ColumnValueGetter::Mean(_) => self.header.to_owned(),
             ColumnValueGetter::Duration(_) | ColumnValueGetter::Range(..) => {
                 format!("{} (s)", self.header)
@@ -197,6 +209,7 @@ impl<T> TableColumn<T> {
         match &self.value {
             ColumnValueGetter::Text(getter) | ColumnValueGetter::State(getter) => getter(row),
             ColumnValueGetter::Count(getter) => some(getter(row).map(|count| count.to_string())),
+            ColumnValueGetter::Signed(getter) => getter(row).to_string(),
             ColumnValueGetter::Duration(getter) => some(getter(row).map(format_seconds)),
             ColumnValueGetter::Percentage(getter) => {
                 some(getter(row).map(|permille| format!("{}.{}", permille / 10, permille % 10)))
@@ -215,9 +228,19 @@ impl<T> TableColumn<T> {
         }
     }
 
+    /// Returns a row's value as it is written to a CSV file.
+    pub fn escaped_csv_cell(&self, row: &T) -> csv::Cell {
+        match &self.value {
+            ColumnValueGetter::Signed(getter) => getter(row).into(),
+            _ => sanitize(&self.csv_cell(row)).into(),
+        }
+    }
+
     /// Returns a row's sort key for this column.
     pub fn sort_key(&self, row: &T) -> RowSortKey {
-        let some = |number: Option<u64>| number.map_or(RowSortKey::Empty, RowSortKey::Number);
+        let some = |number: Option<u64>| {
+            number.map_or(RowSortKey::Empty, |it| RowSortKey::Number(it.into()))
+        };
         match &self.value {
             ColumnValueGetter::Text(getter) | ColumnValueGetter::State(getter) => {
                 RowSortKey::text(&getter(row))
@@ -227,6 +250,7 @@ impl<T> TableColumn<T> {
             | ColumnValueGetter::Percentage(getter)
             | ColumnValueGetter::Mean(getter)
             | ColumnValueGetter::Timestamp(getter) => some(getter(row)),
+            ColumnValueGetter::Signed(getter) => RowSortKey::Number(getter(row).into()),
             ColumnValueGetter::Range(getter, _) => some(getter(row).map(|(from, _)| from)),
         }
     }

@@ -26,8 +26,8 @@ const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
 /// Print a list from the history database.
 ///
-/// The table has a column for each field of a row. Fields that are lists or objects need `-o wide`,
-/// and are best read as JSON.
+/// The table has a column for each field of a row. Fields that contain objects need `-o wide`, and
+/// CSV has them as JSON. A filter may name a deleted agent or queue, so an unknown name finds no rows.
 ///
 /// JSON output is an array of rows. Their fields are those of the gRPC API, and times are Unix
 /// milliseconds.

@@ -11,7 +11,7 @@ use crate::{
     json_output::{Json, ToJson},
     list_rendering::TableRow,
     output_rendering::OutputRenderer,
-    table_columns::TableColumn,
+    table_columns::{TableColumn, scaled},
 };
 
 /// Converts a message, or one of its fields of a kind, to JSON.
@@ -31,8 +31,15 @@ macro_rules! json {
 
 /// Defines the column of a field.
 macro_rules! column {
+    // Protobuf has no type for a ratio, so it is known by its name.
+    (share $header:literal Text {}) => {
+        TableColumn::<Self>::percentage($header, |row| scaled(row.0.share, 1_000.0))
+    };
     ($name:ident $header:literal Count {}) => {
         TableColumn::<Self>::count($header, |row| Some(row.0.$name.into()))
+    };
+    ($name:ident $header:literal Signed {}) => {
+        TableColumn::<Self>::signed($header, |row| row.0.$name.into())
     };
     ($name:ident $header:literal Duration {}) => {
         TableColumn::<Self>::duration($header, |row| Some(row.0.$name.into()))
@@ -44,7 +51,9 @@ macro_rules! column {
         TableColumn::<Self>::text($header, |row| cell(&json!(row.0.$name, $kind {})))
     };
     ($name:ident $header:literal $kind:ident $nested:tt) => {
-        TableColumn::<Self>::text($header, |row| cell(&json!(row.0.$name, $kind $nested))).wide()
+        TableColumn::<Self>::text($header, |row| json_cell(&json!(row.0.$name, $kind $nested)))
+            .shown_as(|row| cell(&json!(row.0.$name, $kind $nested)))
+            .wide()
     };
 }
 
@@ -101,6 +110,11 @@ fn unless_unset(time_ms: u64) -> Option<u64> {
     (time_ms != 0).then_some(time_ms)
 }
 
+/// Writes a nested message as JSON, which a program can parse whatever its texts contain.
+fn json_cell(value: &Json) -> String {
+    serde_json::to_string(value).unwrap_or_default()
+}
+
 /// Writes a value on one line: a list with commas, and an object as `name=value` pairs.
 fn cell(value: &Json) -> String {
     match value {
@@ -118,6 +132,7 @@ fn cell(value: &Json) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::output_rendering::{DisplayOptions, OutputFormat};
 
     fn cells<T: TableRow>(row: &T) -> Vec<String> {
         T::COLUMNS.iter().map(|it| format!("{}: {}", it.header, it.csv_cell(row))).collect()
@@ -139,8 +154,8 @@ mod tests {
             "SESSIONS: 2",
             "LOGGED IN: 1.5",
             "BREAK: 0.0",
-            "BREAKS: reason=lunch count=1 duration_ms=500",
-            "DISPOSITIONS: ",
+            r#"BREAKS: [{"reason":"lunch","count":1,"duration_ms":500}]"#,
+            "DISPOSITIONS: []",
         ];
         assert_eq!(cells(&row), expected);
 
@@ -157,11 +172,38 @@ mod tests {
     }
 
     #[test]
-    fn unset_time_is_empty_and_negative_number_keeps_its_sign() {
+    fn share_is_a_percentage_and_a_nested_field_sorts() {
+        let row = |share, silence_ms| {
+            let metrics = Some(v1::ConversationMetrics { silence_ms, ..Default::default() });
+            GetCategoryReport(v1::CategoryReportRow { share, metrics, ..Default::default() })
+        };
+        let unmeasured = GetCategoryReport(v1::CategoryReportRow::default());
+        let rows = vec![unmeasured, row(Some(1.0), 100), row(Some(2.0 / 3.0), 20)];
+
+        let options =
+            DisplayOptions { sort_by: Some("metrics.silence_ms".into()), ..Default::default() };
+        let sorted =
+            OutputRenderer::new(OutputFormat::Csv, options).sorted(rows).expect("the field exists");
+        let shares: Vec<String> = sorted.iter().map(|row| cells(row).remove(2)).collect();
+        assert_eq!(shares, ["SHARE: 66.7", "SHARE: 100.0", "SHARE: "]);
+    }
+
+    #[test]
+    fn unset_time_is_empty() {
         let ongoing = ListAgentActivity(v1::AgentActivity::default());
         assert!(cells(&ongoing).contains(&"ENDED: ".to_owned()));
+    }
 
-        let fewer = v1::ForecastOverride { calls_percent: -20, ..Default::default() };
-        assert!(cells(&ListForecastOverrides(fewer)).contains(&"CALLS PERCENT: -20".to_owned()));
+    #[test]
+    fn negative_numbers_are_sorted_and_exported_as_numbers() {
+        let column = ListForecastOverrides::COLUMNS.iter().find(|it| it.header == "CALLS PERCENT");
+        let column = column.expect("the field has a column");
+        let mut rows = [100, -10, 20, -20].map(|calls_percent| {
+            ListForecastOverrides(v1::ForecastOverride { calls_percent, ..Default::default() })
+        });
+
+        rows.sort_by_key(|row| column.sort_key(row));
+        let line = api_types::csv::join(rows.iter().map(|row| column.escaped_csv_cell(row)));
+        assert_eq!(line, "-20,-10,20,100\r\n");
     }
 }
