@@ -14,6 +14,7 @@ mod job_queue;
 mod libpq;
 mod manual;
 mod performance;
+mod plain_queries;
 mod postgres_tls;
 mod quality;
 mod query_plans;
