@@ -1,4 +1,5 @@
-//! Compares the CPU, loss and delay of connected calls with those of rtpengine and a minimal relay.
+//! Compares the CPU, loss and delay of connected calls with those of rtpengine, a minimal relay and
+//! an earlier release.
 //!
 //! Every leg has its own socket and sends a packet every 20 ms. The agent always uses plain G.711,
 //! and the caller's leg has the case's encryption or codec.
@@ -99,6 +100,9 @@ pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
 fn compare(options: &LoadTestOptions, case: MediaCase) -> anyhow::Result<Vec<(&str, Value)>> {
     let mut relays: Vec<(&str, StartRelay)> =
         vec![("cordboard", cordboard_calls::start), ("rtpengine", rtpengine_calls::start)];
+    if options.previous.is_some() {
+        relays.insert(0, ("previous", start_previous_release));
+    }
     if case.variant == MediaVariant::G711 {
         relays.push(("bare", bare_relay::start));
     }
@@ -116,6 +120,7 @@ fn compare(options: &LoadTestOptions, case: MediaCase) -> anyhow::Result<Vec<(&s
         Some(round(median(pairs.map(|(a, b)| a[ours] / b["all"]).collect())))
     };
     let ratios = json!({
+        "all_over_previous": ratio("all", "previous"),
         "all_over_rtpengine": ratio("all", "rtpengine"),
         "gateway_over_bare": ratio("gateway", "bare"),
     });
@@ -125,6 +130,15 @@ fn compare(options: &LoadTestOptions, case: MediaCase) -> anyhow::Result<Vec<(&s
     };
     let rows = rounds.iter().map(|(name, all)| (*name, medians(all).into()));
     Ok(rows.chain([("ratios", ratios)]).collect())
+}
+
+fn start_previous_release(
+    options: &LoadTestOptions,
+    variant: MediaVariant,
+    calls: &mut [RtpCall],
+) -> anyhow::Result<Box<dyn Relay>> {
+    let cordboard = options.previous.clone().context("this relay requires --previous")?;
+    cordboard_calls::start(&LoadTestOptions { cordboard, ..options.clone() }, variant, calls)
 }
 
 /// Returns the loss, the delay, and the CPU in milliseconds per leg and second.

@@ -44,7 +44,7 @@ Scenarios:
   setup       Call setup latency and CPU per call, with 500 agents
   previous    Idle CPU, and CPU and latency per call at 20 and 100 calls a second, compared with --previous
   tracing     CPU per call when every call is traced, compared with tracing off
-  media       CPU, loss and delay of connected calls, compared with rtpengine and a minimal relay
+  media       CPU, loss and delay of connected calls, compared with rtpengine, a minimal relay and --previous
   history     Time from the end of a call until its row is in SQLite or PostgreSQL
   dialling    Calls per second and CPU per call of an outbound campaign
   answer      Time from the answer of a campaign's contact until the contact hears the agent
