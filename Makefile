@@ -12,9 +12,11 @@ PROFILE ?= release
 OPTIMISED = --profile $(PROFILE) --locked
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 OPTIMISED_DIR = $(TARGET_DIR)/$(PROFILE)
+# rustc's allocator is faster with transparent huge pages.
+MALLOC_CONF ?= thp:always,metadata_thp:always
 # Cargo chooses the features of third-party crates from the selected packages. A test program that is selected without
 # these two would compile almost every crate again.
-BUILD_OPTIMISED = $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
+BUILD_OPTIMISED = MALLOC_CONF='$(MALLOC_CONF)' $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
 .PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle screenshots image whisper-image push package release packages
