@@ -43,6 +43,7 @@ fn changes_stay_in_the_selected_tenant() -> anyhow::Result<()> {
     add_prompt("main", "hello", 600)?;
     let refusal = combined_output(&cluster.cordctl(&restore)?);
     ensure!(refusal.contains("outside the tenant acme: Prompt hello of main"), "{refusal}");
+    ensure!(refusal.contains("restoring it would change"), "the node did not refuse: {refusal}");
     ensure!(lengths("main")? == [600]);
 
     // The history shows only the selected tenant, and the audit log says that it does not.

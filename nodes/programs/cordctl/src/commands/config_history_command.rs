@@ -1,5 +1,6 @@
 //! Implements `cordctl history`, which lists, compares and restores configuration versions.
 
+use api_types::TenantName;
 use clap::{Args, Subcommand};
 use proto::v1::{
     ApplyReply, ConfigVersion, GetVersionChangesRequest, ListVersionsRequest,
@@ -121,11 +122,15 @@ pub(crate) async fn run(
         Some(ConfigHistoryCommand::Restore { number, yes, dry_run, note }) => {
             let note = note.unwrap_or_default();
             let request = RestoreVersionRequest { number, dry_run, by: current_user(), note };
-            if !yes && !dry_run && confirmation_prompt::is_interactive() {
+            let asks = !yes && !dry_run && confirmation_prompt::is_interactive();
+            if asks || !cluster.tenant().is_empty() {
                 let preview =
                     restore(RestoreVersionRequest { dry_run: true, ..request.clone() }, cluster)
                         .await?;
-                apply_with_prune::confirm_removals("history restore", &preview)?;
+                require_one_tenant(&preview, &cluster.tenant())?;
+                if asks {
+                    apply_with_prune::confirm_removals("history restore", &preview)?;
+                }
             }
             apply_command::show(&restore(request, cluster).await?, dry_run, output)
         }
@@ -140,6 +145,16 @@ async fn restore(
         "restore",
         cluster.send("history restore", request, AdminClient::restore_version).await?,
     )
+}
+
+/// Repeats the node's check, because a leader of release 0.1.0 ignores the selected tenant.
+fn require_one_tenant(preview: &ApplyReply, selected: &str) -> Result<(), CliError> {
+    match config::describe_changes_outside(TenantName::new(selected), &preview.changes) {
+        Some(outside) if !selected.is_empty() => Err(CliError::Local(sanitize(&format!(
+            "history restore: this would change {outside}; to restore all tenants, use --tenant \"\""
+        )))),
+        _ => Ok(()),
+    }
 }
 
 fn reject_errors(subcommand: &str, reply: ApplyReply) -> Result<ApplyReply, CliError> {

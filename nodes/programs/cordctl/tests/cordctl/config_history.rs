@@ -75,3 +75,13 @@ fn versions_are_listed_compared_and_restored() {
         received.restores.iter().map(|it| (it.number, it.dry_run, it.note.as_str())).collect();
     assert_eq!(requests, [(7, false, "back"), (6, true, "")]);
 }
+
+#[test]
+fn restore_stays_in_its_tenant_while_an_earlier_release_leads() {
+    let cluster = start_cluster();
+    let refusal = stderr(&cluster.run("history restore 7 --yes --tenant acme"));
+    assert!(refusal.contains("outside the tenant acme: Queue sales of main"), "{refusal}");
+    assert!(cluster.received.blocking_lock().restores.iter().all(|it| it.dry_run));
+
+    cluster.text("history restore 7 --yes --tenant main");
+}

@@ -511,8 +511,15 @@ impl Admin for FakeNode {
                 ..DocumentError::default()
             }],
         };
+        // Like release 0.1.0, this node ignores the selected tenant.
+        let changes = vec![DocumentChange {
+            action: "changed".into(),
+            kind: "Queue".into(),
+            name: "sales".into(),
+            ..DocumentChange::default()
+        }];
         self.received.lock().await.restores.push(request);
-        Ok(Response::new(ApplyReply { version: 9, errors, ..ApplyReply::default() }))
+        Ok(Response::new(ApplyReply { version: 9, changes, errors, ..ApplyReply::default() }))
     }
     async fn get_documents(
         &self,
