@@ -1,19 +1,5 @@
-#!/usr/bin/env bash
+#!/bin/sh
 # The compiler of this repository's crates under tests/cargo.sh: clippy-driver, which is rustc plus the lints.
-
-# Incremental state slows the first compilation, and most crates of a checkout are never compiled again. So a crate gets
-# it from its second compilation on, or at once with CARGO_INCREMENTAL=1.
-without_state=()
-for argument; do
-    case $argument in
-        extra-filename=*) suffix=${argument#*=} ;;
-        incremental=*) state=${argument#*=} && unset 'without_state[-1]' && continue ;;
-    esac
-    without_state+=("$argument")
-done
-if [[ $* = *" -C incremental="* && ${CARGO_INCREMENTAL:-} != 1 && ! -e ${state%/*}/deps/$CARGO_CRATE_NAME$suffix.d ]]; then
-    set -- "${without_state[@]}"
-fi
 
 # Link-time optimisation within a crate would slow the build down. It is turned off here because `lto = "off"`
 # in the profile makes Cargo rebuild the crates of build scripts whenever another set of packages is selected.
