@@ -9,7 +9,7 @@
 //! option already gives its minimum version.
 
 /// The highest cluster version that this release supports.
-pub const LATEST_VERSION: u32 = 15;
+pub const LATEST_VERSION: u32 = 16;
 
 /// The cluster version of the first release. A new tenant's shard starts at this version, and is
 /// raised once every node supports a later one.
