@@ -93,8 +93,18 @@ impl CallRecordStreams {
         );
         let (batches, receiver) = mpsc::channel(BUFFERED_BATCHES_MAX);
         let remote = (!from_node).then(|| self.remote.clone());
-        let written = self.records.written();
-        let feed = RecordStreamSender { reader, written, request, scope, remote, layout, batches };
+        let records = self.records.clone();
+        let written = records.written();
+        let feed = RecordStreamSender {
+            records,
+            reader,
+            written,
+            request,
+            scope,
+            remote,
+            layout,
+            batches,
+        };
         tokio::spawn(feed.run(place));
         if remote_streams.is_empty() {
             return Ok(Response::new(Box::pin(ReceiverStream::new(receiver))));
@@ -232,6 +242,7 @@ impl RecordStreamShards {
 
 /// The task that sends this node's CDRs and events to one `StreamRecords` client.
 struct RecordStreamSender {
+    records: RecordStore,
     reader: RecordReader,
     written: watch::Receiver<Option<u64>>,
     /// The consumer's request, with the cursor of the last batch sent.
@@ -256,6 +267,12 @@ impl RecordStreamSender {
     }
 
     async fn send_batches(mut self) {
+        // The store writes with a short delay, and a stream that ends would miss the latest records.
+        if !self.request.follow {
+            let records = self.records.clone();
+            let _ = tokio::task::spawn_blocking(move || records.flush()).await;
+        }
+
         loop {
             // Clear the notification of new records before reading, so that a record written during
             // the read still wakes this task.
