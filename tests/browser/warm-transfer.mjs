@@ -52,16 +52,17 @@ await runScenario(async () => {
 
   // Anna waits in Billing until Boris becomes ready. Her wait and her answers survive a reload.
   const boris = await openDesk(browser, home, 'boris', 'en-GB');
+  await waitForText(region(boris, 'Phone'), 'Connected');
   await requestStep('the queue Refunds is added');
   await button(call, 'Consult').click();
-  await waitVisible(button(anna, 'Consult: Refunds'));
+  // A row that arrives during the click would move the queue's button.
+  for (const name of [BORIS, 'Refunds']) await waitVisible(button(anna, `Consult: ${name}`));
   await button(anna, 'Consult: Billing').click();
   await waitForParties(anna, { [CUSTOMER]: 'On hold' });
   await anna.reload();
   await waitVisible(button(call, 'Complete transfer'));
   await waitForValue(form.getByLabel('Order number'), /^4711$/);
   await assertAccessible(anna, 'agent-waiting-in-queue');
-  await waitForText(region(boris, 'Phone'), 'Connected');
   assert.equal(await region(boris, 'Call forwarding').count(), 0);
   await button(boris, 'Ready').click();
   await button(region(boris, 'Call'), 'Answer').click();
