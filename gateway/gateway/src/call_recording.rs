@@ -10,7 +10,6 @@
 mod chunk_builder;
 mod chunk_queue;
 mod event_buffer;
-mod log_throttle;
 mod recording_clock;
 mod recording_loop;
 mod spool;
@@ -29,15 +28,14 @@ use tokio::{
     time::Instant,
 };
 
+pub(crate) use self::{recording_clock::RecordingClock, spool_reporter::SpoolReporter};
 use self::{
-    log_throttle::LogThrottle,
     recording_loop::{LeaseChange, RecordingLoop},
     spool::Spool,
     uploader::Uploader,
 };
-pub(crate) use self::{recording_clock::RecordingClock, spool_reporter::SpoolReporter};
 use crate::{
-    cluster_config::SharedDirectory, monotonic_clock::MonotonicClock,
+    cluster_config::SharedDirectory, log_throttle::LogThrottle, monotonic_clock::MonotonicClock,
     observability::metrics::GatewayMetrics, startup_config::GatewayConfig,
 };
 

@@ -28,6 +28,7 @@ use tonic::{Code, Status};
 
 use crate::{
     cluster_config_sync::known_endpoints,
+    failover_check::FailoverCheck,
     readiness::GatewayStatus,
     sip_tls::SipTls,
     trunks::lock_trunks,
@@ -54,6 +55,7 @@ pub(crate) struct DoctorChecks {
     pub(crate) nodes: Vec<String>,
     pub(crate) status: Arc<GatewayStatus>,
     pub(crate) router: SipWorkerRouter,
+    pub(crate) failover: FailoverCheck,
     /// The store to which this gateway writes the chunks of calls.
     pub(crate) chunk_store: Option<String>,
 }
@@ -106,7 +108,10 @@ impl DoctorChecks {
 
     async fn check(&self, probe: Option<StoreProbe>) -> DoctorResult {
         let writing = probe.map(|probe| within(CHECK_TIMEOUT, self.write_probe(probe)));
-        let (written, checks) = tokio::join!(OptionFuture::from(writing), self.check_trunks());
+        let failover = self.failover.run(&self.status, TRUNK_TIMEOUT);
+        let (written, mut checks, failover) =
+            tokio::join!(OptionFuture::from(writing), self.check_trunks(), failover);
+        checks.extend(failover);
 
         let mut result = DoctorResult { checks, ..DoctorResult::default() };
         match written {

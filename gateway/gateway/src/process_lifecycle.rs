@@ -31,6 +31,9 @@ use crate::{
 
 /// Maximum time that a stopping gateway waits for another gateway to become available for failover.
 const FAILOVER_TARGET_WAIT_MS_MAX: u64 = 1_000;
+/// How long before its drain timeout a stopping gateway forces its remaining calls to move, so that
+/// it can still relay their audio while they do.
+const FORCED_DRAIN_MS: u64 = 4_000;
 /// Maximum time that a stopping gateway waits for the cluster to acknowledge the end of its call
 /// legs.
 const END_ACK_WAIT_MS_MAX: u64 = 2_000;
@@ -111,16 +114,25 @@ impl Gateway {
         self.status.directory_version()
     }
 
-    /// Shuts the gateway down gracefully. It refuses new calls and waits, up to the drain timeout,
-    /// for existing calls to end or move to other gateways. It then hangs up the remaining calls
-    /// and tells the cluster that they have ended. Finally, it uses the rest of the drain timeout to
+    /// Shuts the gateway down gracefully. It refuses new calls and waits for existing calls to end or
+    /// move to other gateways. Shortly before the drain timeout, it forces the rest to move. It then
+    /// hangs up the calls that no gateway has taken, and tells the cluster that they have ended.
+    /// Finally, it uses the rest of the drain timeout to
     /// upload the last recorded audio and the spool.
     pub async fn stop(mut self) {
         tracing::info!("gateway is shutting down");
         let deadline = Instant::now() + Duration::from_millis(self.drain_ms);
         self.router.broadcast(|| SipWorkerMessage::Drain);
-        self.request_drain();
-        self.wait_until_drained().await;
+        self.request_drain(false);
+        let forced_ms = FORCED_DRAIN_MS.min(self.drain_ms / 2);
+        if !self.wait_until_drained(deadline - Duration::from_millis(forced_ms)).await {
+            tracing::warn!(
+                "calls are still ringing, or unreachable from other gateways; forcing them to fail over"
+            );
+            self.request_drain(true);
+            self.wait_until_drained(deadline).await;
+        }
+
         self.router.broadcast(|| SipWorkerMessage::EndAll);
         // Give the SIP workers time to handle `EndAll` before checking how many legs remain.
         sleep(Duration::from_millis(POLL_INTERVAL_MS)).await;
@@ -141,12 +153,13 @@ impl Gateway {
     }
 
     /// Asks each tenant's Raft shard to move this gateway's calls to other gateways.
-    fn request_drain(&self) {
+    fn request_drain(&self, force: bool) {
         for shard in self.status.shards.load().values() {
             let drain = DrainGateway {
                 gateway: self.identity.gateway.clone(),
                 incarnation: self.identity.incarnation,
                 by: "itself".to_owned(),
+                force,
                 ..DrainGateway::default()
             };
             let command = Command { kind: Some(Kind::DrainGateway(drain)) };
@@ -159,21 +172,22 @@ impl Gateway {
         }
     }
 
-    /// Waits until no legs remain. Gives up early if no other gateway can take them over.
-    async fn wait_until_drained(&self) {
-        let began = Instant::now();
-        let mut give_up_at =
-            began + Duration::from_millis(FAILOVER_TARGET_WAIT_MS_MAX.min(self.drain_ms));
+    /// Waits until no legs remain, or no other gateway can take them over. Returns false if the
+    /// deadline comes first.
+    async fn wait_until_drained(&self, deadline: Instant) -> bool {
+        let target_wait = Duration::from_millis(FAILOVER_TARGET_WAIT_MS_MAX);
+        let mut give_up_at = Instant::now() + target_wait;
         while self.status.active_legs.load(Ordering::Relaxed) > 0 {
             let now = Instant::now();
             if self.status.shards.load().values().any(ShardConnection::has_failover_targets) {
-                give_up_at = now + Duration::from_millis(FAILOVER_TARGET_WAIT_MS_MAX);
+                give_up_at = now + target_wait;
             }
-            if now >= give_up_at || now >= began + Duration::from_millis(self.drain_ms) {
-                return;
+            if now >= give_up_at || now >= deadline {
+                return now >= give_up_at;
             }
             sleep(Duration::from_millis(POLL_INTERVAL_MS)).await;
         }
+        true
     }
 
     async fn wait_for_no_legs(&self, ms_max: u64) {

@@ -10,6 +10,7 @@
 
 mod call_leg;
 mod call_refusals;
+mod call_returns;
 mod campaign_legs;
 mod command_replies;
 mod desired_leg_state;
@@ -18,6 +19,7 @@ mod early_media;
 mod failover;
 mod inbound_sip_message;
 mod leg_end_reports;
+mod leg_trunks;
 mod machine_detection_control;
 mod outbound_calls;
 mod phone_registrations;
@@ -50,6 +52,7 @@ use sip::{
 
 use self::{
     call_leg::{CallLeg, LegAcceptanceStatus},
+    call_returns::CallReturns,
     campaign_legs::CampaignLegs,
     dtmf::DtmfBatch,
     failover::FailoverQueue,
@@ -103,6 +106,8 @@ pub(crate) trait ReconcilerIo: Send {
     /// Resolves a leg's next hop in DNS. The result, even if empty, goes to
     /// `LegReconciler::on_resolved`.
     fn resolve(&mut self, leg: LegId, name: SipHost);
+    /// Sets the names of which the certificate of a TLS server must match one.
+    fn set_server_names(&mut self, address: SocketAddr, names: Vec<String>);
     /// Subscribes to a BLF state. Updates go to `LegReconciler::notify_blf` until `unwatch_blf` is
     /// called.
     fn watch_blf(&mut self, id: LegId, resource: String);
@@ -166,7 +171,7 @@ pub(crate) struct ReconcilerConfig {
 enum GatewayDrainState {
     /// The gateway accepts new calls.
     Serving,
-    /// Existing calls continue, but no new inbound or outbound calls start.
+    /// Existing calls continue and may ring phones, but no new call starts.
     Draining,
 }
 
@@ -227,6 +232,7 @@ pub(crate) struct LegReconciler {
     /// The legs that this gateway took over in a failover, each with a deadline for its phone to
     /// respond. After the deadline, the other parties hear music.
     reachability_deadlines: VecDeque<(u64, MediaLegId)>,
+    returns: CallReturns,
     webrtc_deadlines: WebrtcDeadlines,
     /// The new calls that the cluster has accepted, as (deadline, leg, generation). If the cluster
     /// has sent no desired state for a call by its deadline, the call is reported as lost.
@@ -277,6 +283,7 @@ impl LegReconciler {
             failover_queue: FailoverQueue::default(),
             yielded: VecDeque::new(),
             reachability_deadlines: VecDeque::new(),
+            returns: CallReturns::default(),
             webrtc_deadlines: WebrtcDeadlines::default(),
             first_order_deadlines: VecDeque::new(),
             uncertain_leases: BTreeSet::new(),
@@ -426,6 +433,7 @@ impl LegReconciler {
         self.expire_queued_ends(now_ms);
         self.close_yielded(now_ms);
         self.mark_unreachable_legs(now_ms);
+        self.return_unreached_calls(now_ms);
         self.end_unconnected_legs(now_ms);
         self.check_first_order_deadlines(now_ms);
         self.adopt_next_batch(now_ms);
@@ -456,6 +464,7 @@ impl LegReconciler {
             tombstone,
             failover,
             self.unanswered.due_ms(),
+            self.returns.due_ms(),
             self.webrtc_deadlines.due_ms(),
             self.recording_controls.due_ms(),
             first(&self.yielded),
@@ -518,6 +527,7 @@ impl LegReconciler {
         self.stop_recognition(key);
         self.machine_detections.remove(&key);
         self.pending_invites.remove(&key);
+        self.returns.take_yielded_flow(key);
         self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
         self.voicemail_downloads.remove(&key);

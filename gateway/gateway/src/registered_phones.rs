@@ -111,6 +111,10 @@ impl DidAndAuthLookup for SipAccessLookup {
         self.view.trunk_allows(ip)
     }
 
+    fn trunk_name(&self, source: IpAddr) -> Option<Arc<str>> {
+        self.view.trunk_of(source).map(|trunk| trunk.name.as_str().into())
+    }
+
     fn credential(&self, agent: &str) -> Option<DigestHa1> {
         self.view.credential(agent)
     }

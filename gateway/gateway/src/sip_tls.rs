@@ -1,11 +1,11 @@
 //! Loads the certificate and trusted CAs for SIP over TLS, and reloads them when their files
 //! change.
 
-use std::{fs::Metadata, io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::{fs::Metadata, io, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use arc_swap::ArcSwap;
-use tokio::{io::AsyncRead, io::AsyncWrite, net::TcpStream, time::sleep};
+use tokio::{net::TcpStream, time::sleep};
 use tokio_rustls::{
     TlsAcceptor, TlsConnector,
     client::TlsStream as Outgoing,
@@ -107,21 +107,14 @@ impl SipTls {
         TlsAcceptor::from(Arc::clone(config)).accept(stream).await
     }
 
-    /// Performs the client side of a TLS handshake. The peer's certificate must match `name`, or
-    /// its IP address if there is no name.
-    pub(crate) async fn connect<S>(
+    /// Performs the client side of a TLS handshake. The peer's certificate must match `name`, which
+    /// is a host name or an IP address.
+    pub(crate) async fn connect(
         &self,
-        stream: S,
-        remote: SocketAddr,
-        name: Option<&str>,
-    ) -> io::Result<Outgoing<S>>
-    where
-        S: AsyncRead + AsyncWrite + Unpin,
-    {
-        let name = match name {
-            Some(name) => ServerName::try_from(name.to_owned()).map_err(io::Error::other)?,
-            None => ServerName::IpAddress(remote.ip().into()),
-        };
+        stream: TcpStream,
+        name: &str,
+    ) -> io::Result<Outgoing<TcpStream>> {
+        let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
         let config = Arc::clone(&self.inner.loaded.load().outbound);
         TlsConnector::from(config).connect(name, stream).await
     }

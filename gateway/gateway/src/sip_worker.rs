@@ -388,6 +388,14 @@ impl SipWorker {
     ) {
         let view = self.config.directory.load();
         let source = flow.remote.ip();
+
+        // This counter pages an operator, which a scanner's flood must not do.
+        let is_from_trunk = || view.as_ref().is_some_and(|view| view.trunk_of(source).is_some());
+        let is_call = matches!(head.initial_request(), Some((b"INVITE", _)));
+        if reason == RefusalReason::OVERLOAD && is_call && is_from_trunk() {
+            self.config.reconciler.metrics.calls_refused.inc();
+        }
+
         let refused =
             RefusedInvite { source, head, status: 503, reason: Some(reason), tenant: None };
         self.config.reconciler.refused_calls.record_invite(now_ms, view.as_deref(), &refused);
@@ -617,11 +625,17 @@ impl ReconcilerIo for SipWorkerIo {
             // section 7.1 requires the name that was originally looked up, not a name from the DNS
             // answer.
             let named = |hop: &ResolvedAddress| {
-                name.transport != Transport::Tls || tcp.set_server_name(hop.address, &name.host)
+                name.transport != Transport::Tls
+                    || tcp.set_server_names(hop.address, vec![name.host.clone()])
             };
             let addresses = found.into_iter().filter(named).map(|hop| hop.address).collect();
             router.send(worker, SipWorkerMessage::Resolved { leg, addresses });
         });
+    }
+
+    fn set_server_names(&mut self, address: SocketAddr, names: Vec<String>) {
+        // If the queue is full, the message that needs the names is dropped too, and then repeated.
+        self.tcp.set_server_names(address, names);
     }
 
     fn watch_blf(&mut self, id: LegId, resource: String) {

@@ -191,8 +191,9 @@ pub struct GatewayConfig {
     #[arg(long, env = "CORDBOARD_SETUP_WAIT_MS", default_value_t = 5_000, value_name = "MS")]
     pub setup_wait_ms: u64,
     /// How long to wait after SIGTERM for active calls to fail over to other gateways, and then for
-    /// the recording spool to be uploaded, in milliseconds. Calls that have not failed over when
-    /// this time expires are hung up.
+    /// the recording spool to be uploaded, in milliseconds. Calls that are still ringing or
+    /// unreachable four seconds before the end are forced to fail over. If no other gateway is up,
+    /// calls are hung up.
     #[arg(long, env = "CORDBOARD_DRAIN_MS", default_value_t = 10_000, value_name = "MS")]
     pub drain_ms: u64,
     /// Interval between SIP OPTIONS keep-alives to UDP phones behind NAT, from 1000 to 3600000

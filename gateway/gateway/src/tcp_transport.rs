@@ -2,6 +2,7 @@
 //! One task manages the connection table, and each connection has its own task. Messages are framed
 //! here but not parsed.
 
+pub(crate) mod outbound_connection;
 mod sip_connection;
 mod sip_websocket;
 mod tls_server_names;
@@ -55,7 +56,7 @@ pub(crate) struct SipTcpSender {
 /// A request from a SIP worker to the task that manages the TCP connections.
 enum TcpManagerRequest {
     Message(TransportFlow, Bytes),
-    ServerName(SocketAddr, String),
+    ServerNames(SocketAddr, Vec<String>),
 }
 
 impl SipTcpSender {
@@ -64,12 +65,12 @@ impl SipTcpSender {
         self.outgoing.try_send(TcpManagerRequest::Message(flow, bytes)).is_ok()
     }
 
-    /// Sets the name that the TLS certificate of `remote` must match (RFC 5922 section 7.1). Unless
-    /// `remote` belongs to a trunk, call this before the first message, or the certificate must
+    /// Sets the names of which the TLS certificate of `remote` must match one (RFC 5922 section 7.1).
+    /// Unless `remote` is a trunk's host, call this before the first message, or the certificate must
     /// match the IP address. Returns false if the queue is full.
-    pub(crate) fn set_server_name(&self, remote: SocketAddr, name: &str) -> bool {
+    pub(crate) fn set_server_names(&self, remote: SocketAddr, names: Vec<String>) -> bool {
         self.outgoing
-            .try_send(TcpManagerRequest::ServerName(canonical_address(remote), name.to_owned()))
+            .try_send(TcpManagerRequest::ServerNames(canonical_address(remote), names))
             .is_ok()
     }
 }
@@ -158,7 +159,7 @@ async fn run(
             Some(arrival) = arrivals.recv() => manager.on_accepted(arrival),
             message = messages.recv() => match message {
                 Some(TcpManagerRequest::Message(flow, bytes)) => manager.send(flow, bytes),
-                Some(TcpManagerRequest::ServerName(remote, name)) => manager.server_names.insert(remote, name),
+                Some(TcpManagerRequest::ServerNames(remote, names)) => manager.server_names.insert(remote, names),
                 None => return,
             },
             Some(closed) = closings.recv() => manager.close(closed.connection, closed.reason),
@@ -258,15 +259,15 @@ impl TcpConnectionManager {
         if !possible || self.connections.len() >= self.config.limits.connections_max {
             return None;
         }
-        let name = if flow.transport == Transport::Tls {
+        let names = if flow.transport == Transport::Tls {
             self.server_names.get(flow.remote)
         } else {
-            None
+            Vec::new()
         };
         let connection = self.register(flow.transport, flow.remote);
         let (number, closed) = (connection.flow.connection, self.closed.clone());
         tokio::spawn(async move {
-            let reason = connection.run_outbound(name).await;
+            let reason = connection.run_outbound(&names).await;
             if matches!(
                 reason,
                 ConnectionCloseReason::Unconnected | ConnectionCloseReason::Handshake

@@ -5,6 +5,7 @@
 //! sends the requests that [`TrunkTable::poll_requests`] returns.
 
 mod outbound_route;
+mod return_routes;
 mod route_retry;
 mod srv_ordering;
 #[cfg(test)]
@@ -21,7 +22,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use sip::{OutboundRegistrationParams, Transport, TransportFlow};
+use sip::{DialogPeer, OutboundRegistrationParams, Transport, TransportFlow};
 
 use crate::{
     cluster_config::ClusterConfigView,
@@ -81,6 +82,8 @@ pub(crate) struct TrunkTable {
     resolved: BTreeMap<SipHost, Vec<ResolvedAddress>>,
     addresses: BTreeMap<TransportFlow, TrunkAddress>,
     registrations: TrunkRegistrations,
+    /// For each trunk, the way back to one of its recent callers over TCP or TLS, and when it called.
+    recent_peers: BTreeMap<String, (u64, DialogPeer)>,
     last_id: u64,
     /// True if each trunk's choice of SIP registrar must be checked again, for example because a
     /// health check or a DNS result has changed.
@@ -123,6 +126,7 @@ impl TrunkTable {
         self.trunks.clone_from(&view.trunks);
         let names: BTreeSet<&str> = self.trunks.iter().map(|trunk| trunk.name.as_str()).collect();
         self.limiters.retain(|name, limiter| names.contains(name.as_str()) || limiter.calls() > 0);
+        self.recent_peers.retain(|name, _| names.contains(name.as_str()));
         for trunk in &self.trunks {
             self.limiters.entry(trunk.name.clone()).or_insert_with(TrunkCallLimiter::new);
         }
@@ -406,7 +410,7 @@ impl TrunkTable {
         self.trunks.iter().map(status).collect()
     }
 
-    fn trunk(&self, name: &str) -> Option<Arc<TrunkConfig>> {
+    pub(crate) fn trunk(&self, name: &str) -> Option<Arc<TrunkConfig>> {
         self.trunks.iter().find(|trunk| trunk.name == name).cloned()
     }
 

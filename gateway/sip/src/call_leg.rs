@@ -203,6 +203,10 @@ pub(crate) struct EstablishedLeg {
     /// Time until which re-INVITEs to an unreachable remote party are retried after a gateway
     /// failover.
     pub(crate) reconnect_deadline: TimestampMs,
+    /// Until this time, the first re-INVITE after a failover waits for the DNS lookup of its next hop.
+    pub(crate) dns_deadline: TimestampMs,
+    /// True if the previous gateway can take the leg back, so that a rejected re-INVITE must not end it.
+    pub(crate) may_return: bool,
     /// The incoming REFER that is in progress.
     pub(crate) refer: Option<Box<PendingRefer>>,
     /// The DTMF digits to send by INFO, with their durations in milliseconds. The first one has been

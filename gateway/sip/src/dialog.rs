@@ -1,7 +1,10 @@
 //! SIP dialog state (RFC 3261 section 12) and the construction of in-dialog requests.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
+use crate::dialog_peer::{DialogPeer, PeerSearch};
 use crate::flow_token;
 use crate::message_parser::{HeaderFields, Request, Response, SipHeaderName};
 use crate::message_writer;
@@ -31,6 +34,10 @@ pub(crate) struct Dialog {
     pub(crate) flow: TransportFlow,
     /// True if the remote party supports UPDATE.
     pub(crate) supports_update: bool,
+    /// The name of the trunk that carries the call, if one does.
+    pub(crate) trunk: Option<Arc<str>>,
+    /// Set from the loss of the dialog's connection until the remote party is heard on another.
+    pub(crate) search: Option<Box<PeerSearch>>,
 }
 
 impl Dialog {
@@ -62,6 +69,8 @@ impl Dialog {
             target: target.text,
             flow,
             supports_update: request.fields.contains_token(SipHeaderName::Allow, "UPDATE"),
+            trunk: None,
+            search: None,
         };
         dialog.select_flow(flow);
         Some(dialog)
@@ -88,6 +97,8 @@ impl Dialog {
                 .map_or_else(|| invite_parts.uri.clone(), |uri| uri.text),
             flow,
             supports_update: response.fields.contains_token(SipHeaderName::Allow, "UPDATE"),
+            trunk: None,
+            search: None,
         };
         dialog.select_flow(flow);
         dialog
@@ -100,6 +111,7 @@ impl Dialog {
     /// connections.
     pub(crate) fn select_flow(&mut self, source: TransportFlow) {
         self.flow = source;
+        self.search = None;
         let Some(hop) = self.next_hop() else { return };
         let transport = hop.transport.unwrap_or(Transport::Udp);
         let socket = hop.socket_addr();
@@ -123,14 +135,26 @@ impl Dialog {
         }
     }
 
-    /// Forgets the dialog's connection after a gateway failover, because it belonged to the
-    /// previous gateway. If the next hop is an IP address, later requests open a new connection to
-    /// it. Dialogs over UDP keep their destination.
-    pub(crate) fn reset_flow(&mut self) {
-        self.flow.connection = 0;
-        if let Some(flow) = self.new_connection_flow() {
-            self.flow = flow;
+    /// Returns what is known about the way to the remote party, if it may accept a new connection.
+    pub(crate) fn peer(&self) -> Option<DialogPeer> {
+        match &self.search {
+            Some(search) => Some(search.peer.clone()),
+            None => DialogPeer::new(
+                self.next_hop()?,
+                !self.routes.is_empty(),
+                self.flow,
+                self.trunk.clone(),
+            ),
         }
+    }
+
+    /// Returns the search for a new connection to the remote party, and starts one if necessary.
+    /// Returns `None` if this gateway cannot open one, as for a dialog over UDP or WebSocket.
+    pub(crate) fn peer_search(&mut self) -> Option<&mut PeerSearch> {
+        if self.search.is_none() {
+            self.search = Some(Box::new(PeerSearch::new(self.peer()?)));
+        }
+        self.search.as_deref_mut()
     }
 
     /// Returns the next hop: the first route, or the remote target if there are no routes.
@@ -138,12 +162,6 @@ impl Dialog {
         self.routes
             .first()
             .map_or_else(|| Uri::parse(&self.target), |route| Uri::from_header_value(route))
-    }
-
-    /// Returns the transport and address for a new connection to the dialog's next hop, or `None`
-    /// if no connection can be opened.
-    pub(crate) fn new_connection_flow(&self) -> Option<TransportFlow> {
-        reconnect_flow(self.routes.first().map(|route| &route[..]), &self.target, self.flow)
     }
 
     /// Applies a target refresh request or its response (RFC 3261 12.2.2). Returns whether the
@@ -216,29 +234,6 @@ impl Dialog {
         out.extend_from_slice(b"\r\n");
         out
     }
-}
-
-/// Returns the flow for reconnecting to a request's next hop after its connection was lost (RFC
-/// 3261 18.1.1).
-pub(crate) fn reconnect_flow(
-    route: Option<&[u8]>,
-    target: &[u8],
-    lost: TransportFlow,
-) -> Option<TransportFlow> {
-    if !lost.transport.is_reliable() {
-        return None;
-    }
-    let hop = route.map_or_else(|| Uri::parse(target), Uri::from_header_value)?;
-    let fallback = if route.is_some() { Transport::Udp } else { lost.transport };
-    let remote =
-        hop.socket_addr().filter(|address| !is_behind_nat(address.ip(), lost.remote.ip()))?;
-    // A URI with `transport=ws` can mean either WS or WSS (RFC 7118), so keep the transport of the
-    // lost connection in that case.
-    let transport = match hop.transport.unwrap_or(fallback) {
-        Transport::Ws => lost.transport,
-        other => other,
-    };
-    Some(TransportFlow { transport, remote, connection: 0 })
 }
 
 /// Returns the URI of the first Contact value.

@@ -17,6 +17,7 @@ mod blf_dialog_info;
 mod call_leg;
 mod caller_identity;
 mod dialog;
+mod dialog_peer;
 mod digest_auth;
 mod digest_client;
 mod endpoint;
@@ -47,6 +48,7 @@ mod transaction;
 mod uri;
 mod worker_routing;
 
+pub use dialog_peer::DialogPeer;
 pub use endpoint::{Endpoint, RECONNECT_TIMEOUT_MS, RegisteredPhone, VOICEMAIL_PREFIX};
 pub use endpoint_config::{EndpointConfig, SipLimits, SipTimers};
 pub use forwarding_party::ForwardingParty;

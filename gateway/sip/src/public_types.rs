@@ -171,6 +171,10 @@ pub trait DidAndAuthLookup {
     }
     /// Returns whether a trunk accepts calls from this address.
     fn trunk_allows(&self, ip: IpAddr) -> bool;
+    /// Returns the name of the trunk that calls from this address belong to.
+    fn trunk_name(&self, _source: IpAddr) -> Option<std::sync::Arc<str>> {
+        None
+    }
     /// Returns the agent whose phone has registered from this address and port, or over this
     /// connection.
     fn phone_owner(&self, _flow: TransportFlow) -> Option<RegisteredAgent> {

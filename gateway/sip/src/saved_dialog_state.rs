@@ -117,6 +117,9 @@ struct SavedDialog {
     /// Credentials for digest challenges, which a trunk may send for any request.
     #[prost(message, optional, tag = "43")]
     login: Option<SavedCredentials>,
+    /// The name of the trunk that carries the call. Release 0.1.0 neither writes nor keeps it.
+    #[prost(string, tag = "50")]
+    trunk: String,
 }
 
 /// The remote party's WebRTC parameters. Local ICE credentials are not saved, because each gateway
@@ -233,6 +236,9 @@ pub(crate) fn serialize(
     let audio = &leg.audio;
     let remote = audio.remote.as_ref();
 
+    // An address that is only being tried must not replace the one that is known to have worked.
+    let flow = dialog.search.as_ref().map_or(dialog.flow, |search| search.peer.origin);
+
     // Only a REFER that has been answered is saved, because the phone then waits for a NOTIFY.
     let refer = match &leg.state {
         LegState::Established(established) => {
@@ -270,9 +276,10 @@ pub(crate) fn serialize(
         },
         routes: dialog.routes.clone(),
         target: dialog.target.clone(),
-        transport: dialog.flow.transport as u32,
-        remote_address: dialog.flow.remote.to_string(),
+        transport: flow.transport as u32,
+        remote_address: flow.remote.to_string(),
         supports_update: dialog.supports_update,
+        trunk: dialog.trunk.as_deref().unwrap_or_default().to_owned(),
         sdp_id: if is_established { audio.origin.id } else { 0 },
         sdp_version: if is_established { audio.origin.version } else { 0 },
         sdp: audio.sdp.clone(),
@@ -360,6 +367,8 @@ pub(crate) fn deserialize(bytes: &[u8]) -> Result<RestoredDialog, DialogStateErr
         target: saved.target,
         flow: TransportFlow { transport, remote, connection: 0 },
         supports_update: saved.supports_update,
+        trunk: (!saved.trunk.is_empty()).then(|| saved.trunk.into()),
+        search: None,
     };
 
     // These values are copied into SIP headers, where a line break would inject another header.

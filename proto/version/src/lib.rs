@@ -308,6 +308,8 @@ features! {
     Planning = 15,
     /// After a gateway failover, an in-queue flow does not wait for the end of a queue announcement.
     InQueueFlowFailover = 15,
+    /// A draining gateway gets a call back if the next gateway cannot reach one of its parties.
+    DrainKeepsCalls = 16,
 }
 
 impl Feature {

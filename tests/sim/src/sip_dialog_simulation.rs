@@ -345,6 +345,7 @@ impl SipDialogSimulation {
                     incarnation,
                     undo,
                     by: "boss".into(),
+                    force: false,
                 }));
             }
             DialogSimulationEvent::Answer { .. } | DialogSimulationEvent::HangUp { .. }

@@ -419,7 +419,7 @@ impl DevCluster {
             .collect();
         let at = |port: u16| SocketAddr::from(([127, 0, 0, 1], port));
         let (sip, grpc, rtp) =
-            (at(self.ports.next_port()?), at(self.ports.next_port()?), self.ports.next_range(40)?);
+            (at(self.ports.next_port()?), at(self.ports.next_port()?), self.ports.next_range(60)?);
         let log_file = fs::File::create(self.dir.path().join(format!("{id}.log")))?;
         let tls = self.dir.path().join("tls");
         let cert_output = Command::new(binary("cordboard")?)
@@ -437,7 +437,7 @@ impl DevCluster {
         command.arg("--cluster-certificate").arg(tls.join(format!("{id}.pem")));
         command.arg("--cluster-key").arg(tls.join(format!("{id}.key")));
         command.args(["--sip", &sip.to_string(), "--grpc", &grpc.to_string()]);
-        command.args(["--rtp-first", &rtp.to_string(), "--rtp-last", &(rtp + 39).to_string()]);
+        command.args(["--rtp-first", &rtp.to_string(), "--rtp-last", &(rtp + 59).to_string()]);
         command.env_remove("CORDBOARD_OTLP").env("NO_COLOR", "1").stdin(Stdio::null());
         command.envs(environment.iter().cloned());
         command.stdout(log_file.try_clone()?).stderr(log_file);

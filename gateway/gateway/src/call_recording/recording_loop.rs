@@ -15,12 +15,14 @@ use tokio::{
 use super::{
     chunk_builder::ChunkBuilder,
     chunk_queue::{ChunkQueue, EncryptedChunk},
-    log_throttle::LogThrottle,
     recording_clock::RecordingClock,
     upload_groups::{CaptureId, SharedObject, UploadGroups},
     uploader::Uploader,
 };
-use crate::{cluster_config::SharedDirectory, observability::metrics::GatewayMetrics};
+use crate::{
+    cluster_config::SharedDirectory, log_throttle::LogThrottle,
+    observability::metrics::GatewayMetrics,
+};
 
 const TICK: Duration = Duration::from_millis(100);
 /// How long a stopping gateway may take to upload or spool its last chunks, even after its deadline.

@@ -23,11 +23,10 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     chunk_queue::EncryptedChunk,
-    log_throttle::LogThrottle,
     spool::{Spool, SpoolEntry},
     upload_groups::SharedObject,
 };
-use crate::observability::metrics::GatewayMetrics;
+use crate::{log_throttle::LogThrottle, observability::metrics::GatewayMetrics};
 
 /// The time after which a chunk that is still being uploaded is also written to the spool.
 const SLOW_UPLOAD: Duration = Duration::from_secs(1);

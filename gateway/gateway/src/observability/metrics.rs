@@ -190,7 +190,7 @@ impl GatewayMetrics {
         let calls_refused = counter(
             "calls_refused",
             "Incoming calls that the gateway refused because a capacity limit was reached, the caller's RTP address \
-             was not allowed, or the cluster rejected the call",
+             was not allowed, or the cluster rejected the call or did not answer in time",
         );
         let calls_out_refused = counter(
             "calls_out_refused",

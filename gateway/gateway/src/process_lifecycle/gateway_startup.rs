@@ -29,6 +29,7 @@ use crate::{
     dns::{DnsResolver, SipHost, refresh_hosts},
     doctor_checks::DoctorChecks,
     egress_policy::ClusterOwnAddresses,
+    failover_check::FailoverCheck,
     grpc_channels, health_endpoints,
     listening_sockets::{ListeningAddresses, ListeningSockets, probe_targets},
     monotonic_clock::MonotonicClock,
@@ -158,6 +159,7 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     };
     let tcp = startup.serve_tcp(listeners.streams, listeners.tls.clone());
     let services = startup.worker_services(udp, tcp);
+    let own_addresses = Arc::clone(&services.own_addresses);
     let workers = runtimes
         .into_iter()
         .zip(inboxes)
@@ -172,7 +174,7 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     startup.spawn_directory_sync(connector, services.prompts);
     startup.spawn_certificate_reload(listeners.tls);
     startup.spawn_diagnostics();
-    startup.spawn_doctor_checks();
+    startup.spawn_doctor_checks(own_addresses);
     startup.spawn_health_checks(listeners.http, listeners.grpc, &services.bots);
     startup.spawn_dependency_reports();
     let spool_reporter = startup.spawn_spool_reports();
@@ -413,13 +415,17 @@ impl GatewayStartupContext {
     }
 
     /// Starts the task that runs the checks of `cordctl doctor`.
-    fn spawn_doctor_checks(&mut self) {
+    fn spawn_doctor_checks(&mut self, own_addresses: Arc<ClusterOwnAddresses>) {
+        let resolver = self.resolver.clone();
+        let failover =
+            FailoverCheck { resolver, own_addresses, limits: self.config.limits.clone() };
         let checks = DoctorChecks {
             gateway: self.config.id.clone(),
             channels: self.directory_channels.clone(),
             nodes: self.config.nodes.clone(),
             status: Arc::clone(&self.status),
             router: self.router.clone(),
+            failover,
             chunk_store: self.config.chunk_store().cloned(),
         };
         self.tasks.spawn(checks.serve());

@@ -63,6 +63,7 @@ impl LegReconciler {
     pub(super) fn log_offer_timeout(&self, key: MediaLegId) {
         let leg = self.legs.get(&key).filter(|leg| leg.acceptance == LegAcceptanceStatus::Pending);
         if let Some((leg, (flow, invite))) = leg.zip(self.pending_invites.get(&key)) {
+            self.config.metrics.calls_refused.inc();
             let reason = RefusalReason::CLUSTER_UNAVAILABLE;
             self.log_unaccepted_offer(leg.tenant, *flow, invite, 503, reason);
         }
@@ -86,6 +87,7 @@ impl LegReconciler {
 
     /// Rejects an incoming call that the shard has accepted, because no RTP port is free.
     pub(super) fn refuse_without_rtp_port(&mut self, now_ms: u64, key: MediaLegId) {
+        self.config.metrics.calls_refused.inc();
         self.log_routed_call(key, None, 503, RefusalReason::NO_RTP_PORT);
         self.end_leg(now_ms, key, v1::EndCause::Media, 503, "");
     }

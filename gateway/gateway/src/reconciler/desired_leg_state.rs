@@ -210,10 +210,11 @@ impl LegReconciler {
 
     /// Returns true if an outbound leg may ring. Otherwise ends the leg.
     pub(super) fn may_ring(&mut self, key: MediaLegId, emergency: bool) -> bool {
-        if (self.drain_state != GatewayDrainState::Serving
-            || self.legs.len() > self.config.legs_max)
-            && !emergency
-        {
+        // A caller who cannot leave a draining gateway yet must still be able to reach an agent.
+        let caller = self.legs.get(&MediaLegId { leg: CALLER_LEG, ..key });
+        let has_caller = key.leg != CALLER_LEG && caller.is_some_and(CallLeg::is_active);
+        let is_closed = self.drain_state != GatewayDrainState::Serving && !has_caller;
+        if (is_closed || self.legs.len() > self.config.legs_max) && !emergency {
             self.on_leg_ended(key, v1::EndCause::Unreachable, 503);
             return false;
         }

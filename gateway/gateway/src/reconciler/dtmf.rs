@@ -5,8 +5,8 @@ use media::{InfoDigit, MediaLegId};
 use proto::v1::{self, command::Kind};
 use sip::{LegId, TimestampMs};
 
-use super::{LegReconciler, call_leg::CallLeg, desired_leg_state::CALLER_LEG};
-use crate::{shard_messages::CommandUrgency, trunks::lock_trunks};
+use super::{LegReconciler, call_leg::CallLeg};
+use crate::shard_messages::CommandUrgency;
 
 /// The time in milliseconds for which a leg's DTMF digits are collected before they are sent to the
 /// cluster as one command. The first digit of a burst is sent immediately.
@@ -22,18 +22,12 @@ pub(super) struct DtmfBatch {
 }
 
 impl LegReconciler {
-    /// Gives an inbound leg, or a leg that has failed over, the DTMF mode of the trunk to which its
-    /// remote address belongs.
+    /// Gives an inbound leg the DTMF mode of the trunk that its INVITE came from.
     pub(super) fn apply_trunk_dtmf_mode(&mut self, id: LegId) {
         let leg = self.legs.get_mut(&MediaLegId { call: id.call, leg: id.leg });
         let Some(leg) = leg.filter(|leg| !leg.is_agent_phone) else { return };
-        // The source of an INVITE identifies its trunk, even if the dialog's requests go elsewhere.
-        let source = self.inbound.as_ref().map(|inbound| inbound.flow);
-        let Some(flow) = source.or_else(|| self.endpoint.flow(id)) else { return };
-        let called = (id.leg != CALLER_LEG)
-            .then(|| lock_trunks(&self.config.trunks).trunk_with_host(flow))
-            .flatten();
-        if let Some(trunk) = called.as_ref().or_else(|| self.view.trunk_of(flow.remote.ip())) {
+        let source = self.inbound.as_ref().map(|inbound| inbound.flow.remote.ip());
+        if let Some(trunk) = source.and_then(|source| self.view.trunk_of(source)) {
             leg.dtmf_mode = trunk.dtmf_mode;
         }
     }

@@ -133,6 +133,7 @@ impl LegReconciler {
 
         // Rebuild the leg from the order alone, because the previous gateway cannot be asked.
         self.config.metrics.failovers.inc();
+        let own_flow = self.returns.take_yielded_flow(key);
         let phase =
             if takeover.rang.is_some() { CallLegPhase::Ringing } else { CallLegPhase::Answered };
         let leg = self.insert_leg(key, tenant, LegAcceptanceStatus::Accepted, phase);
@@ -178,17 +179,21 @@ impl LegReconciler {
             );
         }
 
-        // The call occupies a channel of its trunk, whichever gateway carries it.
         let adopted = self.endpoint.adopt(TimestampMs(now_ms), id, &takeover.passport);
         if adopted.is_ok() {
-            self.count_on_trunk(key, id);
-            self.apply_trunk_dtmf_mode(id);
+            self.adopt_trunk(now_ms, id);
         }
         match adopted {
             Ok(FailoverLegState::Incoming) => self.set_phase(key, CallLegPhase::Offered),
             // The other party still sends its RTP to the previous gateway, until a re-INVITE moves
             // it.
             Ok(FailoverLegState::Established) => {
+                if let Some(flow) = own_flow {
+                    self.endpoint.resume_flow(id, flow);
+                }
+                if takeover.may_return {
+                    self.return_unless_reached(now_ms, id);
+                }
                 self.anchor_media(now_ms, key, id);
                 self.set_phone_routes(now_ms, id, routes);
                 self.reachability_deadlines.push_back((now_ms + UNREACHABLE_AFTER_MS, key));
@@ -225,6 +230,17 @@ impl LegReconciler {
                 continue;
             };
             leg.unreachable = true;
+
+            let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
+            if let Some((trunk, flow)) = self.endpoint.trunk(id).zip(self.endpoint.flow(id)) {
+                tracing::warn!(
+                    call = format!("{:016x}", key.call),
+                    trunk = &**trunk,
+                    address = %flow.remote,
+                    transport = flow.transport.via_name(),
+                    "the trunk has not accepted the re-INVITE of a call that failed over; still trying"
+                );
+            }
             self.reconcile_bridged_legs(now_ms, key);
         }
     }
@@ -284,7 +300,11 @@ impl LegReconciler {
     pub(super) fn yield_leg(&mut self, now_ms: u64, key: MediaLegId) {
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.is_active()) else { return };
         let (tenant, generation) = (leg.tenant, leg.generation);
-        self.endpoint.forget_leg(LegId { tenant, call: key.call, leg: key.leg });
+        let id = LegId { tenant, call: key.call, leg: key.leg };
+        if let Some(flow) = self.endpoint.flow(id).filter(|flow| flow.connection != 0) {
+            self.returns.keep_yielded_flow(key, flow);
+        }
+        self.endpoint.forget_leg(id);
         self.stop_bot(key);
         self.stop_recognition(key);
         self.machine_detections.remove(&key);

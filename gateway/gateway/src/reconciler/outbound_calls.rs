@@ -282,17 +282,6 @@ impl LegReconciler {
         }
     }
 
-    /// Counts an established call leg towards the concurrent call limit of the trunk that it uses,
-    /// even if that exceeds the limit.
-    pub(super) fn count_on_trunk(&mut self, key: MediaLegId, id: LegId) {
-        let (Some(flow), Some(leg)) = (self.endpoint.flow(id), self.legs.get_mut(&key)) else {
-            return;
-        };
-        let mut trunks = lock_trunks(&self.config.trunks);
-        leg.trunk_slot =
-            trunks.trunk_of(flow.remote.ip()).and_then(|trunk| trunks.force_slot(&trunk.name));
-    }
-
     // Returns when the next trunk health check or registration is due. It returns `None` on every
     // SIP worker except `TRUNK_WORKER`, which sends them all.
 

@@ -120,6 +120,9 @@ impl LegReconciler {
                 EndpointEffect::Resolve { leg, host, port, transport } => {
                     self.io.resolve(leg, SipHost { host, port, transport })
                 }
+                EndpointEffect::ExpectServer { address, host, trunk } => {
+                    self.expect_server(address, host, trunk.as_deref())
+                }
                 EndpointEffect::EarlyMedia { leg, media } => {
                     self.on_early_media(now_ms, leg, &media)
                 }
@@ -171,7 +174,7 @@ impl LegReconciler {
                 }
 
                 // Other events of an existing leg.
-                EndpointEffect::FlowLost { leg } => self.request_phone_routes(key(leg)),
+                EndpointEffect::FlowLost { leg } => self.on_flow_lost(now_ms, leg),
                 EndpointEffect::ByeFinished { leg, delivered } => {
                     self.on_hangup_completed(key(leg), delivered)
                 }
@@ -279,6 +282,7 @@ impl LegReconciler {
         leg.is_agent_phone = !agent.is_empty();
         let generation = leg.generation;
         self.apply_trunk_dtmf_mode(id);
+        self.sample_trunk_peer(now_ms, id);
 
         // Add the E.164 form of the external party's number, by the country of the trunk or the
         // tenant.

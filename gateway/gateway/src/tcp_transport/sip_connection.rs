@@ -16,8 +16,16 @@ use tokio::{
     time::{Instant, sleep_until, timeout},
 };
 
-use super::{TcpTransportConfig, sip_websocket};
-use crate::observability::metrics::ConnectionCloseReason;
+use super::{
+    TcpTransportConfig,
+    outbound_connection::{ConnectError, connect_tcp, connect_tls},
+    sip_websocket,
+};
+use crate::{
+    log_throttle::LogThrottle, observability::metrics::ConnectionCloseReason, trunks::lock_trunks,
+};
+
+static TLS_FAILURE_LOG: LogThrottle = LogThrottle::new();
 
 const READ_BYTES: usize = 8 * 1024;
 
@@ -57,30 +65,36 @@ impl SipConnection {
         }
     }
 
-    /// Opens and runs an outbound connection. Over TLS, the peer's certificate must match `name`.
-    pub(super) async fn run_outbound(&self, name: Option<String>) -> ConnectionCloseReason {
-        let connect_max = Duration::from_millis(self.config.limits.connect_ms_max);
-        let Ok(Ok(stream)) = timeout(connect_max, TcpStream::connect(self.flow.remote)).await
-        else {
-            return ConnectionCloseReason::Unconnected;
-        };
-        let _ = stream.set_nodelay(true);
-        if self.flow.transport != Transport::Tls {
-            return self.run(stream, false).await;
+    /// Opens and runs an outbound connection. Over TLS, the peer's certificate must match one of
+    /// `names`.
+    pub(super) async fn run_outbound(&self, names: &[String]) -> ConnectionCloseReason {
+        let TransportFlow { transport, remote, .. } = self.flow;
+        let limits = &self.config.limits;
+        if transport != Transport::Tls {
+            return match connect_tcp(remote, limits).await {
+                Ok(stream) => self.run(stream, false).await,
+                Err(_) => ConnectionCloseReason::Unconnected,
+            };
         }
+
         let Some(tls) = &self.config.tls else { return ConnectionCloseReason::Handshake };
-        match timeout(
-            self.handshake_timeout(),
-            tls.connect(stream, self.flow.remote, name.as_deref()),
-        )
-        .await
-        {
-            Ok(Ok(stream)) => self.run(stream, false).await,
-            Ok(Err(error)) => {
-                tracing::debug!(%error, "cannot establish a SIP TLS connection");
+        match connect_tls(tls, remote, names, limits).await {
+            Ok(stream) => self.run(stream, false).await,
+            Err(ConnectError::Tcp(_)) => ConnectionCloseReason::Unconnected,
+            Err(error @ ConnectError::Tls { .. }) => {
+                // Any other address may be that of a person's phone.
+                let trunk = lock_trunks(&self.config.trunks).trunk_at(self.flow);
+                match trunk.filter(|_| TLS_FAILURE_LOG.allows()) {
+                    Some(trunk) => tracing::warn!(
+                        trunk = trunk.name,
+                        %remote,
+                        %error,
+                        "cannot open a TLS connection to a trunk; check its `domain` and --tls-roots"
+                    ),
+                    None => tracing::debug!(%error, "cannot establish a SIP TLS connection"),
+                }
                 ConnectionCloseReason::Handshake
             }
-            Err(_) => ConnectionCloseReason::Handshake,
         }
     }
 

@@ -1,5 +1,5 @@
-//! Finds the host name that a TLS server's certificate must match, which is the name that was
-//! resolved to the server's address (RFC 5922 section 7.1).
+//! Finds the names of which a TLS server's certificate must match one: the name that was resolved to
+//! the server's address (RFC 5922 section 7.1), or those of the dialog that needs the connection.
 
 use std::{net::SocketAddr, num::NonZeroUsize};
 
@@ -12,7 +12,7 @@ pub(super) struct TlsServerNames {
     /// The names of trunk hosts are read from the trunk table, so that they are never evicted.
     trunks: SharedTrunks,
     /// The names that were resolved for individual calls.
-    recent: LruCache<SocketAddr, String>,
+    recent: LruCache<SocketAddr, Vec<String>>,
 }
 
 impl TlsServerNames {
@@ -21,14 +21,17 @@ impl TlsServerNames {
         Self { trunks, recent: LruCache::new(capacity) }
     }
 
-    /// Stores a name. At the limit, the least recently used name is evicted.
-    pub(super) fn insert(&mut self, address: SocketAddr, name: String) {
-        self.recent.put(address, name);
+    /// Stores a server's names. At the limit, the least recently used server is evicted.
+    pub(super) fn insert(&mut self, address: SocketAddr, names: Vec<String>) {
+        self.recent.put(address, names);
     }
 
-    pub(super) fn get(&mut self, address: SocketAddr) -> Option<String> {
+    /// Returns at least one name, which is the IP address if no other is known.
+    pub(super) fn get(&mut self, address: SocketAddr) -> Vec<String> {
         let trunk_host = lock_trunks(&self.trunks).tls_server_name(address).map(str::to_owned);
-        trunk_host.or_else(|| self.recent.get(&address).cloned())
+        let names =
+            trunk_host.map(|name| vec![name]).or_else(|| self.recent.get(&address).cloned());
+        names.unwrap_or_else(|| vec![address.ip().to_string()])
     }
 }
 
@@ -47,10 +50,10 @@ mod tests {
         lock_trunks(&trunks).set_resolved(0, host, vec![resolved]);
         let mut names = TlsServerNames::new(trunks, 2);
         for last in 1..=3 {
-            names.insert(address(last), format!("host{last}.example"));
+            names.insert(address(last), vec![format!("host{last}.example")]);
         }
-        assert_eq!(names.get(address(1)), None);
-        assert_eq!(names.get(address(3)).as_deref(), Some("host3.example"));
-        assert_eq!(names.get(address(100)).as_deref(), Some("trunk.example"));
+        assert_eq!(names.get(address(1)), ["192.0.2.1"]);
+        assert_eq!(names.get(address(3)), ["host3.example"]);
+        assert_eq!(names.get(address(100)), ["trunk.example"]);
     }
 }

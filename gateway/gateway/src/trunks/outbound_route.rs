@@ -24,6 +24,7 @@ impl OutboundRoute {
     pub(crate) fn apply_to(&self, invite: &mut InviteParams) {
         invite.target.clone_from(&self.target);
         invite.destination = Some(self.destination);
+        invite.trunk = Some(self.trunk.name.as_str().into());
         invite.login.clone_from(&self.trunk.login);
         invite.domain.clone_from(&self.trunk.domain);
         invite.identity.asserted = self.trunk.assert_identity;

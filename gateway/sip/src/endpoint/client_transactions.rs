@@ -3,7 +3,7 @@
 use super::shared_endpoint_state::SharedEndpointState;
 use super::{Endpoint, incoming_call, outgoing_call, refer_transfer};
 use crate::call_leg::{LegEventOutcome, LegState, TerminationReason};
-use crate::dialog::reconnect_flow;
+use crate::dialog_peer::DialogPeer;
 use crate::message_parser::{Method, Response};
 use crate::public_types::{
     EndpointEffect, LegEndCause, LegId, TimestampMs, TransportFlow, UnknownLegError,
@@ -13,6 +13,7 @@ use crate::timer_heap::SipTimerId;
 use crate::transaction::{
     ClientTransaction, ClientTransactionState, OutgoingRequestPurpose, TransactionTimerAction,
 };
+use crate::uri::Uri;
 
 impl Endpoint {
     pub(super) fn on_response(
@@ -129,8 +130,9 @@ impl Endpoint {
             .collect();
         for key in keys {
             let Some(mut tx) = self.core.client_transactions.remove(&key) else { continue };
-            if let Some(flow) = resend_flow(&tx) {
+            if let Some((peer, flow)) = resend_flow(&tx, self.trunk(tx.leg).cloned()) {
                 tx.flow = flow;
+                self.core.expect_server(&peer, flow);
                 self.core.send(flow, tx.bytes.clone());
                 self.core.client_transactions.insert(key, tx);
             } else if !self.await_new_flow(now, key, tx.leg, tx.purpose) {
@@ -258,8 +260,11 @@ impl Endpoint {
 }
 
 /// Returns where to resend an in-dialog request, once, after its connection has failed. Returns
-/// `None` if the gateway cannot open a new connection to the remote party.
-fn resend_flow(tx: &ClientTransaction) -> Option<TransportFlow> {
+/// `None` if the gateway cannot open a new connection to the remote party without a DNS lookup.
+fn resend_flow(
+    tx: &ClientTransaction,
+    trunk: Option<std::sync::Arc<str>>,
+) -> Option<(DialogPeer, TransportFlow)> {
     let outside = matches!(
         tx.purpose,
         OutgoingRequestPurpose::Invite
@@ -274,7 +279,10 @@ fn resend_flow(tx: &ClientTransaction) -> Option<TransportFlow> {
         raw_headers::fields(&tx.bytes).find(|(name, _)| *name == b"Route").map(|(_, value)| value);
     let route = route.map(|value| &value[..raw_headers::list_end(value)]);
     let target = tx.bytes.split(|&b| b == b' ').nth(1)?;
-    reconnect_flow(route, target, tx.flow).filter(|flow| flow.transport == tx.flow.transport)
+    let hop = route.map_or_else(|| Uri::parse(target), Uri::from_header_value)?;
+    let peer = DialogPeer::new(hop, route.is_some(), tx.flow, trunk).filter(|it| !it.is_named())?;
+    let flow = *peer.flows(&[], &[]).first()?;
+    (flow.transport == tx.flow.transport).then_some((peer, flow))
 }
 
 impl SharedEndpointState {

@@ -214,29 +214,47 @@ impl Endpoint {
     }
 
     /// If a dialog's connection is known to be broken, switches the dialog to a new connection to
-    /// its next hop. Does nothing if the gateway cannot connect to that hop.
+    /// its next hop. A hop with a host name waits for its lookup instead.
     fn reconnect_dialog(&mut self, now: TimestampMs, id: LegId) {
         let lost = self.flow_recoveries.get(&id).is_some_and(|recovery| recovery.lost);
-        let Some(dialog) = self.dialog_to_recover(id).filter(|_| lost) else { return };
-        if let Some(flow) = dialog.new_connection_flow() {
-            let routes = dialog.routes.clone();
+        if lost && self.peer(id).is_some_and(|peer| !peer.is_named()) {
+            self.switch_to_next_address(now, id);
+        }
+    }
+
+    /// Resends the pending request over a new connection, to the best address that has not failed.
+    fn switch_to_next_address(&mut self, now: TimestampMs, id: LegId) {
+        let Some(dialog) = self.dialog_mut(id) else { return };
+        let lost_flow = dialog.flow;
+        let routes = dialog.routes.clone();
+        let Some(search) = dialog.peer_search() else { return };
+        search.record_failure(lost_flow);
+        if let Some(flow) = search.best() {
             self.switch_flow(now, id, flow, routes);
         }
     }
 
-    fn dialog_to_recover(&self, id: LegId) -> Option<&Dialog> {
+    /// Returns the dialog of a leg, also while its BYE waits for a response.
+    pub(super) fn dialog(&self, id: LegId) -> Option<&Dialog> {
         let pending_bye = || self.pending_byes.get(&id).map(|pending_bye| &pending_bye.dialog);
         self.legs.get(&id).map(|leg| &leg.dialog).or_else(pending_bye)
     }
 
+    pub(super) fn dialog_mut(&mut self, id: LegId) -> Option<&mut Dialog> {
+        match self.legs.get_mut(&id) {
+            Some(leg) => Some(&mut leg.dialog),
+            None => self.pending_byes.get_mut(&id).map(|pending_bye| &mut pending_bye.dialog),
+        }
+    }
+
     /// Resolves the next hop again if it is a host name, because its address may have changed.
     fn resolve_dialog_hop(&mut self, id: LegId) {
-        let Some(hop) =
-            self.dialog_to_recover(id).and_then(Dialog::next_hop).filter(|hop| hop.ip.is_none())
+        let Some(hop) = self.dialog(id).and_then(Dialog::next_hop).filter(|hop| hop.ip.is_none())
         else {
             return;
         };
-        let transport = transport_of(&hop);
+        let search = self.dialog_mut(id).and_then(Dialog::peer_search);
+        let transport = search.map_or_else(|| transport_of(&hop), |search| search.peer.transport);
         // RFC 7118 5: a server cannot open a WebSocket connection to a client.
         if matches!(transport, Transport::Ws | Transport::Wss) {
             return;
@@ -260,8 +278,13 @@ impl Endpoint {
         let Some(lost) = self.flow_recoveries.get(&id).map(|recovery| recovery.lost) else {
             return;
         };
-        let Some(dialog) = self.dialog_to_recover(id) else { return };
-        let Some(transport) = dialog.next_hop().map(|hop| transport_of(&hop)) else { return };
+        let Some(dialog) = self.dialog(id) else { return };
+        if lost && dialog.search.is_some() {
+            return self.switch_to_next_address(now, id);
+        }
+
+        let Some(hop) = dialog.next_hop() else { return };
+        let transport = dialog.peer().map_or_else(|| transport_of(&hop), |peer| peer.transport);
         // Try the DNS addresses in turn: pick the one after the address that the dialog currently
         // uses.
         let last = addresses.iter().position(|address| *address == dialog.flow.remote);
@@ -297,7 +320,7 @@ impl Endpoint {
         let stale = |leg: &CallLeg| matches!(&leg.state, LegState::Established(established) if established.media_stale);
         let is_waiting = self.flow_recoveries.contains_key(&id)
             || self.legs.get(&id).is_some_and(|leg| stale(leg));
-        let Some(dialog) = self.dialog_to_recover(id).filter(|_| is_waiting) else { return };
+        let Some(dialog) = self.dialog(id).filter(|_| is_waiting) else { return };
         // Choose the contact that matches the dialog's remote target, because the agent may have
         // several phones. Use a different contact only if it is the agent's only one. An embedded phone
         // keeps its contact across page loads, and the desk in another tab would not know the dialog.
@@ -326,6 +349,11 @@ impl Endpoint {
             // 3261 14.1).
             return;
         }
+
+        // The registration replaces whatever was known about the phone's old connection.
+        if let Some(dialog) = self.dialog_mut(id) {
+            dialog.search = None;
+        }
         self.switch_flow(now, id, flow, routes);
     }
 
@@ -340,9 +368,14 @@ impl Endpoint {
         if let Some(recovery) = self.flow_recoveries.get_mut(&id) {
             recovery.lost = false;
         }
+        if let Some(peer) = self.dialog(id).and_then(|it| Some(it.search.as_ref()?.peer.clone())) {
+            self.core.expect_server(&peer, flow);
+        }
+
         let core = &mut self.core;
         if let Some(leg) = self.legs.get_mut(&id) {
             let LegState::Established(established) = &mut leg.state else { return };
+            established.dns_deadline = TimestampMs(0);
             (leg.dialog.flow, leg.dialog.routes) = (flow, routes);
             if let Some(pending) = established.pending_request {
                 core.client_transactions.remove(&pending.key);

@@ -32,6 +32,7 @@ impl Endpoint {
         let Some(PendingDnsLookup { attempt: mut plan, cancel, transport, .. }) =
             self.pending_lookups.remove(&leg)
         else {
+            self.on_peer_resolved(now, leg, addresses);
             return self.on_dialog_hop_resolved(now, leg, addresses);
         };
         let to_flow =

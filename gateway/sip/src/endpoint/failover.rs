@@ -65,11 +65,10 @@ impl Endpoint {
         }
 
         // The previous gateway may have sent requests that it never saved, so skip ahead in the
-        // CSeq. Its connection to the peer is gone too.
+        // CSeq.
         let mut dialog = restored.dialog;
         let before = dialog.local_cseq;
         dialog.local_cseq = cseq_after_failover(now, before);
-        dialog.reset_flow();
 
         let (state, audio, adopted) = match restored.early {
             // An unanswered call continues its INVITE transaction, and has sent no final SDP yet.
@@ -146,7 +145,20 @@ impl Endpoint {
         if let Some(login) = restored.login {
             self.core.credentials.insert(leg, Arc::new(login));
         }
+
+        // The connection to the peer has stayed with the previous gateway.
+        self.begin_peer_search(now, leg);
         Ok(adopted)
+    }
+
+    /// Says that the previous gateway can take back a leg that was just adopted. A rejection of its
+    /// re-INVITE then does not hang up, because the remote party may only distrust this gateway.
+    pub fn allow_return(&mut self, leg: LegId) {
+        if let Some(LegState::Established(established)) =
+            self.legs.get_mut(&leg).map(|it| &mut it.state)
+        {
+            established.may_return = true;
+        }
     }
 
     /// Handles an INVITE that a caller resends to this gateway because its original gateway has
@@ -193,7 +205,8 @@ impl Endpoint {
         };
         let before = std::mem::replace(&mut incoming.key, key);
         incoming.template = request.template.clone();
-        leg.dialog = Dialog { local_cseq: leg.dialog.local_cseq, ..dialog };
+        leg.dialog =
+            Dialog { local_cseq: leg.dialog.local_cseq, trunk: leg.dialog.trunk.take(), ..dialog };
         let response = message_writer::finish(incoming.template.response(100, ""));
         let alerted = incoming.alerted;
         self.core.remove_server_transaction(before);

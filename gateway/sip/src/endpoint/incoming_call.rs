@@ -128,7 +128,9 @@ impl Endpoint {
             return Err(503.into());
         }
         let token = leg_tag::encode(&self.core.keys, id);
-        let dialog = Dialog::from_request(request, flow, &token, limits.routes_max).ok_or(400)?;
+        let mut dialog =
+            Dialog::from_request(request, flow, &token, limits.routes_max).ok_or(400)?;
+        dialog.trunk = if agent.is_none() { access.trunk_name(source) } else { None };
 
         // The transaction absorbs retransmissions while the cluster routes the call.
         let tx = ServerTransaction::proceeding(request.template.flow, Some(id));

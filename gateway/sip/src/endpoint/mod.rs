@@ -21,6 +21,7 @@ mod login_throttle;
 mod message_dispatch;
 mod options_ping;
 mod outgoing_call;
+mod peer_search;
 mod prack;
 mod provisional_responses;
 mod redirect_responses;

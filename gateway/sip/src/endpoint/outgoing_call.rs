@@ -370,6 +370,9 @@ impl Endpoint {
         self.core.enter_accepted(now, key, tx);
         match self.legs.get_mut(&id).filter(|_| !abandoned) {
             Some(leg) => {
+                if let LegState::Outgoing(outgoing) = &leg.state {
+                    dialog.trunk.clone_from(&outgoing.attempt.invite.trunk);
+                }
                 let outcome = on_answered(&mut self.core, now, leg, dialog, response);
                 self.apply_outcome(id, outcome);
             }
@@ -398,6 +401,8 @@ pub(super) fn early_dialog(
             .map(Bytes::from)
             .collect(),
         target: invite_parts.uri.clone(),
+        trunk: None,
+        search: None,
         flow,
         supports_update: false,
     }

@@ -250,8 +250,9 @@ impl Endpoint {
         };
         // After a gateway failover, the leg has no audio until this re-INVITE succeeds. Retry after
         // a temporary error, and end the leg after any other error.
-        let is_temporary =
-            matches!(status, 491 | 500) || (established.media_stale && matches!(status, 501..=599));
+        let may_return = established.may_return && now < established.reconnect_deadline;
+        let is_temporary = matches!(status, 491 | 500)
+            || (established.media_stale && (may_return || matches!(status, 501..=599)));
         if established.media_stale && !is_temporary {
             let cause = if status == 488 { LegEndCause::Media } else { LegEndCause::Failed };
             if !core.is_fenced(id.tenant) {
@@ -290,7 +291,19 @@ impl Endpoint {
         status: u16,
     ) -> LegEventOutcome {
         let Some(leg) = self.legs.get_mut(&id) else { return LegEventOutcome::Continues };
+
+        // 503 stands for a transport failure here, after which another address may work.
+        let is_failover_request = matches!(&leg.state, LegState::Established(it)
+            if it.media_stale && it.pending_request.is_some_and(|pending| pending.key == key));
+        let has_untried_address =
+            status == 503 && is_failover_request && self.core.use_next_flow(leg);
+
         match &mut leg.state {
+            LegState::Established(established) if has_untried_address => {
+                established.requeue_request(key);
+                self.core.set_leg_timer(leg, LegTimer::Retry, now.plus(1));
+                LegEventOutcome::Continues
+            }
             // The 2xx that was sent after the failover has no ACK yet, so the remote party may not
             // know the dialog. Retry the re-INVITE later.
             LegState::Established(established)
@@ -349,6 +362,11 @@ pub(super) fn send_reinvite_or_refresh(
     if established.pending_request.is_some() || awaits_ack {
         return core.set_leg_timer(leg, LegTimer::Retry, now.plus(BUSY_RETRY_MS));
     }
+    if now < established.dns_deadline {
+        let deadline = established.dns_deadline;
+        return core.set_leg_timer(leg, LegTimer::Retry, deadline);
+    }
+
     leg.deadlines[LegTimer::Retry as usize] = TimestampMs(0);
     let media = established.pending_media.take();
     let update = media.is_none() && leg.dialog.supports_update;

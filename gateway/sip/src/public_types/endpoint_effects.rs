@@ -83,6 +83,16 @@ pub enum EndpointEffect {
         /// failover.
         dialog_state: Vec<u8>,
     },
+    /// Announces that a dialog's messages will need a new TLS connection. The server's certificate
+    /// must match `host` or one of the trunk's names.
+    ExpectServer {
+        /// The server's address.
+        address: std::net::SocketAddr,
+        /// The host name or IP address by which the dialog knows the server.
+        host: String,
+        /// The name of the dialog's trunk, if it has one.
+        trunk: Option<std::sync::Arc<str>>,
+    },
     /// Asks the gateway to resolve the host name of a leg's next hop in DNS. The gateway must pass
     /// the result to `Endpoint::resolved`, even if the leg has ended by then.
     Resolve {

@@ -46,6 +46,8 @@ pub struct InviteParams {
     /// The SIP domain to use in the From header, and in the Request-URI if the target is a phone
     /// number. If it is empty, From uses the gateway's own address and the target URI is unchanged.
     pub domain: String,
+    /// The name of the trunk that carries the call, which its saved dialog state keeps.
+    pub trunk: Option<std::sync::Arc<str>>,
     /// Max-Forwards value. Zero selects one less than the caller's value if that is known, and
     /// otherwise 70.
     pub max_forwards: u8,
@@ -80,6 +82,7 @@ impl InviteParams {
             replaces: String::new(),
             login: None,
             domain: String::new(),
+            trunk: None,
             max_forwards: 0,
             attempt: 0,
             retry_deadline: None,

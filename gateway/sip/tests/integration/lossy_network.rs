@@ -98,6 +98,7 @@ impl NetworkSimulation {
                 | EndpointEffect::EarlyMedia { .. }
                 | EndpointEffect::Confirmed { .. }
                 | EndpointEffect::FlowLost { .. }
+                | EndpointEffect::ExpectServer { .. }
                 | EndpointEffect::ByeFinished { .. }
                 | EndpointEffect::MediaChanged { .. } => {}
                 EndpointEffect::Stray { flow, bytes, .. } => {

@@ -20,6 +20,23 @@ pub(crate) fn hand_over(cx: &mut Context<impl IvrHooks>, key: CallKey, to: Gatew
         "a handover needs another running gateway"
     );
     let sip: Name = cx.gateways[call.gateway()].sip.as_str().into();
+    yield_legs(cx, key);
+    cx.calls.assign_gateway(key, to);
+    for number in cx.calls.leg_numbers(key) {
+        let leg = cx.calls[key].leg_mut(number).expect("the listed leg exists");
+        leg.previous_gateway.get_or_insert_with(|| sip.clone());
+        cx.calls.resend_order(key, number);
+    }
+    if Feature::ResumableFlows.is_enabled(cx.cluster_version) {
+        ivr::resume_flow_after_handover(cx, key);
+    } else {
+        IvrHooks::resume_voicemail(cx, key);
+    }
+}
+
+/// Tells the call's current gateway to give up its legs without hanging them up.
+pub(crate) fn yield_legs(cx: &mut Context<impl IvrHooks>, key: CallKey) {
+    let call = &cx.calls[key];
     let orders = call.legs().iter().map(|leg| {
         let (id, leg, owner_epoch) = call.gateway_leg_id(leg);
         let want = Some(LegInstruction::Yield(YieldLeg {}));
@@ -33,17 +50,6 @@ pub(crate) fn hand_over(cx: &mut Context<impl IvrHooks>, key: CallKey, to: Gatew
         }
     });
     cx.gateways.add_yield_orders(call.gateway(), orders);
-    cx.calls.assign_gateway(key, to);
-    for number in cx.calls.leg_numbers(key) {
-        let leg = cx.calls[key].leg_mut(number).expect("the listed leg exists");
-        leg.previous_gateway.get_or_insert_with(|| sip.clone());
-        cx.calls.resend_order(key, number);
-    }
-    if Feature::ResumableFlows.is_enabled(cx.cluster_version) {
-        ivr::resume_flow_after_handover(cx, key);
-    } else {
-        IvrHooks::resume_voicemail(cx, key);
-    }
 }
 
 /// Returns true if another gateway can take over every leg without the parties noticing.

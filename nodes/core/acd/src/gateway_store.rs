@@ -131,6 +131,14 @@ impl GatewayStore {
         connected.min_by_key(load).map(|(key, _)| key)
     }
 
+    /// Returns the gateway with this SIP address if it is draining, and would take back a call that
+    /// another gateway cannot reach.
+    pub(crate) fn taking_calls_back(&self, sip: &str) -> Option<GatewayKey> {
+        let mut draining =
+            self.in_id_order().filter(|(_, it)| it.up && it.draining && !it.is_drain_forced);
+        draining.find(|(_, gateway)| gateway.sip == sip).map(|(key, _)| key)
+    }
+
     /// Marks all calls on draining gateways as candidates for a move to another gateway once the
     /// current command has been applied.
     pub(crate) fn mark_draining_calls(&mut self, calls: &CallStore) {

@@ -8,7 +8,7 @@
 pub(crate) mod gateway_drain;
 mod gateway_failover;
 
-pub(crate) use gateway_drain::{drain_gateway, hand_over_stable_calls};
+pub(crate) use gateway_drain::{drain_gateway, hand_over_stable_calls, return_call};
 pub(crate) use gateway_failover::expire_orphaned_call;
 
 use cluster_version::Feature;
@@ -77,7 +77,7 @@ pub(crate) fn attach_gateway(
     let gateway = &mut cx.gateways[key];
     gateway.previous_incarnation = std::mem::replace(&mut gateway.incarnation, incarnation);
     gateway.up = true;
-    gateway.draining = false;
+    gateway.end_drain();
     gateway.overloaded = false;
     gateway.since = cx.now;
     let previous_sip: Name = std::mem::replace(&mut gateway.sip, sip).into();

@@ -55,7 +55,14 @@ pub(crate) fn build_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, route
             Some(LegInstruction::Dial(dial)) => Some(PendingInvite::Dial(dial)),
             _ => None,
         };
-        LegFailover { passport: leg.dialog_state.to_vec(), former_sip: previous.to_string(), rang }
+        let may_return = Feature::DrainKeepsCalls.is_enabled(cx.cluster_version)
+            && cx.gateways.taking_calls_back(previous).is_some_and(|it| it != call.gateway());
+        LegFailover {
+            passport: leg.dialog_state.to_vec(),
+            former_sip: previous.to_string(),
+            rang,
+            may_return,
+        }
     });
 
     let (id, number, owner_epoch) = call.gateway_leg_id(leg);

@@ -145,6 +145,7 @@ impl SimulatedSystem {
             undo,
             by: "boss".into(),
             incarnation: 0,
+            force: false,
         }));
     }
 

@@ -6,4 +6,5 @@ mod gateway_crash;
 mod gateway_failover;
 mod node_failover;
 mod power_failure;
+mod trunk_failover;
 mod zone_failure;

@@ -13,6 +13,8 @@ stored! {
         since: uint64 = 7,
         draining: bool = 8,
         overloaded: bool = 9,
+        is_drain_forced: bool = 860, // Since cluster version 16.
+        kept_calls: repeated fixed64 = 861, // Since cluster version 16.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `SavedTenant::from` replaces with the gateway's table index.

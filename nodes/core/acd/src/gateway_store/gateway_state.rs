@@ -13,6 +13,10 @@ pub(crate) struct Gateway {
     pub(crate) up: bool,
     /// True while the gateway is being drained: it hands over its calls and takes over no others.
     pub(crate) draining: bool,
+    /// True once the drain has been told to move every call, whether or not it can be reached.
+    pub(crate) is_drain_forced: bool,
+    /// The IDs of the calls that came back during the drain, in ascending order. They stay here.
+    pub(crate) kept_calls: Vec<u64>,
     /// True while the gateway reports that its media threads are nearly full.
     pub(crate) overloaded: bool,
     /// The time at which the gateway last connected, disconnected or restarted.
@@ -29,9 +33,21 @@ impl Gateway {
             sip,
             up: true,
             draining: false,
+            is_drain_forced: false,
+            kept_calls: Vec::new(),
             overloaded: false,
             since: now,
         }
+    }
+
+    pub(crate) fn end_drain(&mut self) {
+        self.draining = false;
+        self.is_drain_forced = false;
+        self.kept_calls.clear();
+    }
+
+    pub(crate) fn keeps(&self, call: u64) -> bool {
+        self.kept_calls.binary_search(&call).is_ok()
     }
 
     pub(crate) fn id(&self) -> &Name {

@@ -114,8 +114,13 @@ pub(crate) fn expire_orphaned_call(cx: &mut Context<Parts>, key: CallKey) {
 }
 
 /// Fails a call over to the given gateway.
-fn fail_over_call(cx: &mut Context<Parts>, key: CallKey, to: GatewayKey, previous_sip: &Name) {
-    debug_assert!(cx.gateways[to].up && !cx.gateways[to].draining, "the gateway must accept calls");
+pub(super) fn fail_over_call(
+    cx: &mut Context<Parts>,
+    key: CallKey,
+    to: GatewayKey,
+    previous_sip: &Name,
+) {
+    debug_assert!(cx.gateways[to].up, "the gateway must be running");
     cx.calls.assign_gateway(key, to);
     clear_orphaned(cx, key);
 

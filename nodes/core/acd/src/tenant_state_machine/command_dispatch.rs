@@ -35,6 +35,7 @@ impl Tenant {
                 gateways::lose_gateway(cx, &request.gateway, request.incarnation)
             }
             Kind::DrainGateway(request) => gateways::drain_gateway(cx, &request),
+            Kind::ReturnCall(request) => gateways::return_call(cx, &request),
             Kind::ReportGatewayOverload(report) => {
                 gateways::report_gateway_overload(&mut cx.gateways, &report)
             }

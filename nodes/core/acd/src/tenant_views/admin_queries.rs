@@ -259,6 +259,10 @@ impl TenantView<'_> {
                 overloaded: gateway.overloaded,
                 since_ms: gateway.since,
                 spool_bytes: None,
+                calls_kept: calls
+                    .iter()
+                    .filter(|it| gateway.keeps(self.cx.calls[**it].id()))
+                    .count() as u32,
             })
             .collect()
     }

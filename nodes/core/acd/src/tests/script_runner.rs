@@ -436,7 +436,13 @@ impl GoldenScriptRunner {
                     incarnation: setting("life").parse().unwrap_or(0),
                     undo: *word == "undrain",
                     by: setting("by").to_owned(),
+                    force: setting("force") == "yes",
                 }))
+            }
+            ["return", leg] => {
+                let (call, leg) = parse_leg(leg);
+                let tenure = setting("tenure").parse().unwrap_or(0);
+                self.send(Kind::ReturnCall(core_types::v1::ReturnCall { call, leg, tenure }))
             }
             ["callback", call] => {
                 let number = setting("number").to_owned();

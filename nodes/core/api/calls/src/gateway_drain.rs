@@ -14,7 +14,7 @@ use crate::admin_service::AdminService;
 
 impl AdminService {
     pub(crate) async fn drain(&self, request: DrainGatewayRequest) -> Result<GatewayInfo, Status> {
-        let DrainGatewayRequest { id, undo, by } = request;
+        let DrainGatewayRequest { id, undo, by, force } = request;
         if id.is_empty() {
             return Err(Status::invalid_argument("id is missing: specify the gateway to drain"));
         }
@@ -26,7 +26,8 @@ impl AdminService {
         }
         let tenants = self.querier.tenants(&TenantScope::CLUSTER).await?;
         let requests = tenants.into_iter().map(|row| {
-            let drain = DrainGateway { gateway: id.clone(), incarnation: 0, undo, by: by.clone() };
+            let drain =
+                DrainGateway { gateway: id.clone(), incarnation: 0, undo, by: by.clone(), force };
             self.querier.shards.submit(
                 row.number,
                 command::Kind::DrainGateway(drain),

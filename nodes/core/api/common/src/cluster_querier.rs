@@ -294,6 +294,7 @@ impl ClusterQuerier {
                         known.legs += reported.legs;
                         known.up |= reported.up;
                         known.calls += reported.calls;
+                        known.calls_kept += reported.calls_kept;
                         known.draining |= reported.draining;
                         known.overloaded |= reported.overloaded;
                     }

@@ -38,13 +38,18 @@ pub(crate) enum GatewayCommand {
     /// - `spool_bytes`: The recorded audio that waits in the gateway's spool for the recording
     ///   store, or null if the gateway has reported no spool. For a gateway that is down, this is
     ///   the last size that it reported.
+    ///
+    /// - `calls_kept`: The calls that stay on a draining gateway, because another gateway could not
+    ///   reach one of their parties.
     List(GatewayFilter),
     /// Drain a SIP gateway: move its calls to other gateways and stop sending new calls to the
     /// drained gateway.
     ///
     /// The gateway stays drained until it restarts or you run this command with `--undo`. cordctl
     /// waits until the gateway has no calls and has uploaded its recording spool, and prints what
-    /// is left to stderr. If anything is left when --deadline expires, cordctl exits with code 1.
+    /// is left to stderr. A call stays while it is ringing, or if another gateway cannot reach one of
+    /// its parties. If anything is left when --deadline expires, the remaining calls fail over as if
+    /// the gateway had stopped, and cordctl exits with code 1.
     /// JSON output is one object with the fields of `cordctl gateway list`.
     Drain {
         /// Gateway ID, such as g1.
@@ -82,6 +87,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 impl_to_json! { GatewayInfo as it =>
     id, sip, up, legs, since_ms, calls, draining, overloaded = it.up && it.overloaded, spool_bytes,
+    calls_kept,
 }
 
 pub(crate) async fn run(
@@ -139,8 +145,8 @@ async fn drain(
 ) -> Result<String, CliError> {
     let what = format!("gateway drain {}", sanitize(id));
     let until = Instant::now() + Duration::from_secs(deadline.into());
-    let request = DrainGatewayRequest { id: id.to_owned(), undo, by: current_user() };
-    let mut gateway = cluster.send(&what, request, AdminClient::drain_gateway).await?;
+    let request = DrainGatewayRequest { id: id.to_owned(), undo, by: current_user(), force: false };
+    let mut gateway = cluster.send(&what, request.clone(), AdminClient::drain_gateway).await?;
     let mut reported = String::new();
     while !undo && let Some(left) = left_to_drain(&gateway) {
         if left != reported {
@@ -148,6 +154,13 @@ async fn drain(
             reported.clone_from(&left);
         }
         if Instant::now() >= until {
+            if gateway.up && gateway.calls > 0 {
+                eprintln!(
+                    "cordctl: {what}: the deadline has passed; forcing the calls to fail over"
+                );
+                let forced = DrainGatewayRequest { force: true, ..request };
+                cluster.send(&what, forced, AdminClient::drain_gateway).await?;
+            }
             let left = format!(
                 "{left} left after {deadline} s; the gateway is still draining (use --undo to cancel)"
             );
@@ -177,7 +190,13 @@ async fn drain(
 fn left_to_drain(gateway: &GatewayInfo) -> Option<String> {
     // Other gateways take over the calls of a gateway that is down, but not its spool.
     let has_calls = gateway.up && gateway.calls > 0;
-    let calls = has_calls.then(|| pluralize(gateway.calls as usize, "call"));
+    let calls = has_calls.then(|| {
+        let calls = pluralize(gateway.calls as usize, "call");
+        match gateway.calls_kept {
+            0 => calls,
+            kept => format!("{calls} ({kept} unreachable from another gateway)"),
+        }
+    });
     let spool_bytes = gateway.spool_bytes.filter(|bytes| *bytes > 0);
     let spool = spool_bytes.map(|bytes| format!("{} KiB of spooled recordings", kibibytes(bytes)));
     calls.into_iter().chain(spool).reduce(|calls, spool| format!("{calls} and {spool}"))

@@ -314,6 +314,7 @@ impl DemoPhones {
                 | EndpointEffect::Bound { .. }
                 | EndpointEffect::Pinged { .. }
                 | EndpointEffect::FlowLost { .. }
+                | EndpointEffect::ExpectServer { .. }
                 | EndpointEffect::ByeFinished { .. }
                 | EndpointEffect::PresenceSubscribed { .. }
                 | EndpointEffect::PresenceUnsubscribed { .. }

@@ -239,6 +239,7 @@ impl RandomScenario {
                     incarnation,
                     undo: self.rng.u8(..) < 100,
                     by: self.text(&["", "kim"]),
+                    force: incarnation != 0,
                 })
             }
             983..987

@@ -86,6 +86,7 @@ fn draining_gateway_yields_calls_once_confirmed() {
         incarnation: INCARNATION,
         undo,
         by: "kim".into(),
+        force: false,
     };
     cluster.submit_accepted(command::Kind::DrainGateway(drain(false)));
     cluster.run_ms(300);

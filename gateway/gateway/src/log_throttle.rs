@@ -1,4 +1,4 @@
-//! Limits how often a failure is logged that every recorded call meets at once.
+//! Limits how often a failure is logged that many calls meet at once.
 
 use std::{
     sync::{Mutex, PoisonError},
@@ -9,11 +9,15 @@ const INTERVAL: Duration = Duration::from_secs(60);
 
 /// Allows one log message per minute.
 #[derive(Default)]
-pub(super) struct LogThrottle(Mutex<Option<Instant>>);
+pub(crate) struct LogThrottle(Mutex<Option<Instant>>);
 
 impl LogThrottle {
+    pub(crate) const fn new() -> Self {
+        Self(Mutex::new(None))
+    }
+
     /// Returns true if the message may be logged now.
-    pub(super) fn allows(&self) -> bool {
+    pub(crate) fn allows(&self) -> bool {
         let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let is_due = logged.is_none_or(|logged| logged.elapsed() >= INTERVAL);
         if is_due {
