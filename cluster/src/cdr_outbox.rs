@@ -1,11 +1,15 @@
 //! The outbox, a node's store of call detail records (CDRs) and events, which it treats as opaque
 //! bytes. Records are keyed by the Raft log entry that produced them, so writes are idempotent.
 
+mod export_buffer;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+pub use export_buffer::OutboxUsage;
 
 use crate::disk_space::DiskSpace;
 use crate::kv_store::{KvBatch, KvStore, KvTable};
@@ -40,7 +44,7 @@ const TAG_BYTES_MAX: usize = 255;
 /// events.
 #[derive(Debug, Clone, Copy)]
 pub struct CdrOutboxLimits {
-    /// Maximum records per shard. The oldest are pruned first.
+    /// Maximum records per shard, unless they still have to be exported. The oldest are pruned first.
     pub records_per_shard_max: u64,
     /// The interval in milliseconds between compactions of the sled database, which keep its file
     /// from growing forever.
@@ -191,6 +195,7 @@ pub struct CdrOutbox {
     totals: KvTable,
     counts: Arc<Mutex<BTreeMap<u32, ShardRecordCount>>>,
     low_space: Arc<Mutex<LowDiskSpaceState>>,
+    export_buffer: Arc<Mutex<export_buffer::ExportBuffer>>,
     folder: Arc<PathBuf>,
     limits: CdrOutboxLimits,
 }
@@ -220,7 +225,11 @@ impl CdrOutbox {
             (kv.table("records")?, kv.table("tags")?, kv.table("totals")?);
         let counts = Arc::new(Mutex::new(count_records(&records, &totals)?));
         let folder = Arc::new(folder.to_owned());
-        Ok(Self { kv, records, tags, totals, counts, low_space: Arc::default(), folder, limits })
+        let (low_space, export_buffer) = Default::default();
+        let outbox =
+            Self { kv, records, tags, totals, counts, low_space, export_buffer, folder, limits };
+        outbox.measure_disk();
+        Ok(outbox)
     }
 
     fn counts(&self) -> MutexGuard<'_, BTreeMap<u32, ShardRecordCount>> {
@@ -268,19 +277,21 @@ impl CdrOutbox {
         }
         let new = self.records.put(&key.encode(), &row)?;
         if new {
-            let (count, fills_gap) = {
+            let (total, fills_gap) = {
                 let mut counts = self.counts();
                 let total = counts.entry(shard).or_default();
                 let fills_gap = index < total.last;
                 total.add(key);
-                (total.records, fills_gap)
+                (*total, fills_gap)
             };
             if fills_gap {
                 self.store_total(shard)?;
             }
-            let excess = self.limits.records_to_delete(count, records.len() as u64);
-            if shard < PSEUDO_SHARD_MIN && excess > 0 {
-                self.prune(shard, excess)?;
+            let added = records.len() as u64;
+            let exported = self.count_added(shard, added);
+            let excess = self.limits.records_to_delete(total.records, added);
+            if shard < PSEUDO_SHARD_MIN && excess > 0 && total.first <= exported {
+                self.prune_until(shard, excess, exported)?;
             }
         }
         Ok(new)
@@ -291,7 +302,6 @@ impl CdrOutbox {
     /// While disk space is low, each new record causes an old one to be deleted.
     pub fn records_to_prune(&self, added: u64) -> Option<(u32, u64)> {
         let mut low_space = self.low_space.lock().unwrap_or_else(PoisonError::into_inner);
-        let counts = self.counts();
         low_space.added_since_check += added;
         if low_space.added_since_check >= PRUNE_BATCH_MIN
             || low_space
@@ -300,13 +310,12 @@ impl CdrOutbox {
         {
             // If free space cannot be measured, assume that there is enough. If the disk is broken,
             // a write will soon report that anyway.
-            let is_low = (self.limits.disk_space)(&self.folder).is_ok_and(DiskSpace::is_low);
+            let is_low = self.measure_disk().is_some_and(DiskSpace::is_low);
             // When disk space has just become low, prune a large share of the records at once,
             // because the database needs free space to reclaim deleted rows.
             let became_low = is_low && !low_space.is_low;
-            let prunable = counts.range(..PSEUDO_SHARD_MIN).map(|(_, total)| total.records);
             let prune_backlog = if became_low {
-                prunable.sum::<u64>() / LOW_SPACE_PRUNE_DIVISOR
+                self.usage().stored / LOW_SPACE_PRUNE_DIVISOR
             } else {
                 low_space.prune_backlog
             };
@@ -325,6 +334,7 @@ impl CdrOutbox {
         // Choose the shard with the most records, preferring ordinary shards to long-term
         // statistics. Delete at most half of its records now, and leave the other pending deletions
         // for the next call.
+        let counts = self.counts();
         let many = counts.iter().filter(|(_, total)| total.records > 2 * PRUNE_BATCH_MIN);
         let (shard, total) =
             many.max_by_key(|(shard, total)| (**shard < PSEUDO_SHARD_MIN, total.records))?;
@@ -338,7 +348,13 @@ impl CdrOutbox {
     /// # Errors
     /// Fails if the database fails.
     pub fn prune(&self, shard: u32, count: u64) -> Result<(), RaftStoreError> {
-        let (from, to) = OutboxRowKey::key_range(shard, 0);
+        self.prune_until(shard, count, u64::MAX)
+    }
+
+    /// Does the same as [`Self::prune`], but keeps the entries after the log index `until`.
+    fn prune_until(&self, shard: u32, count: u64, until: u64) -> Result<(), RaftStoreError> {
+        let from = OutboxRowKey::key_range(shard, 0).0;
+        let to = OutboxRowKey { shard, index: until, records: u32::MAX }.encode();
         let (mut rows, mut removed) = (Vec::new(), 0);
         for item in self.records.range(&from, &to) {
             if removed >= count {
@@ -566,11 +582,6 @@ impl CdrOutbox {
     /// Returns the number of records stored for a shard.
     pub fn len(&self, shard: u32) -> u64 {
         self.counts().get(&shard).map_or(0, |total| total.records)
-    }
-
-    /// Returns the number of records that each shard keeps before the oldest are pruned.
-    pub const fn capacity(&self) -> u64 {
-        self.limits.records_per_shard_max
     }
 
     /// Returns the highest log index for which a shard has stored records, or 0 if there is none.

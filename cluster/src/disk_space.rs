@@ -35,7 +35,17 @@ impl DiskSpace {
     /// stop growing.
     #[must_use]
     pub const fn is_low(self) -> bool {
-        let threshold = self.size / FREE_SPACE_DIVISOR;
-        self.free < if threshold < FREE_BYTES_MIN { threshold } else { FREE_BYTES_MIN }
+        self.free < self.reserve()
+    }
+
+    /// Returns the number of bytes that can be written before free space is low.
+    #[must_use]
+    pub const fn spare(self) -> u64 {
+        self.free.saturating_sub(self.reserve())
+    }
+
+    const fn reserve(self) -> u64 {
+        let share = self.size / FREE_SPACE_DIVISOR;
+        if share < FREE_BYTES_MIN { share } else { FREE_BYTES_MIN }
     }
 }

@@ -40,7 +40,8 @@ mod snapshot_store;
 mod storage_panic;
 
 pub use cdr_outbox::{
-    CdrOutbox, CdrOutboxLimits, OutboxEntry, OutboxRecordKey, PSEUDO_SHARD_MIN, TaggedOutboxRecord,
+    CdrOutbox, CdrOutboxLimits, OutboxEntry, OutboxRecordKey, OutboxUsage, PSEUDO_SHARD_MIN,
+    TaggedOutboxRecord,
 };
 pub use disk_space::DiskSpace;
 pub use disk_store::{RaftDiskConfig, RaftDiskStore};

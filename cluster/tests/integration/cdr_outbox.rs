@@ -6,7 +6,9 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::disk_usage::allocated_bytes;
-use cluster::{CdrOutbox, CdrOutboxLimits, DiskSpace, OutboxRecordKey, TaggedOutboxRecord};
+use cluster::{
+    CdrOutbox, CdrOutboxLimits, DiskSpace, OutboxRecordKey, OutboxUsage, TaggedOutboxRecord,
+};
 
 fn key(shard: u32, index: u64, position: u32) -> OutboxRecordKey {
     OutboxRecordKey { shard, index, position }
@@ -67,6 +69,34 @@ fn oldest_records_are_pruned_at_limit() {
     assert_eq!(left.last().map(|(key, _)| key.index), Some(1_000));
     assert_eq!(outbox.read_tagged(1, b"call").expect("the read succeeds").len(), left.len());
     assert_eq!(outbox.len(2), 1);
+}
+
+#[test]
+fn the_limit_deletes_only_exported_records() {
+    let folder = tempfile::tempdir().expect("the temporary directory is created");
+    let limits = CdrOutboxLimits {
+        records_per_shard_max: 100,
+        disk_space: |_| Ok(DiskSpace { size: 10_000_000, free: 1_530_000 }),
+        ..CdrOutboxLimits::default()
+    };
+    let outbox = CdrOutbox::open(&folder.path().join("outbox"), limits).expect("the outbox opens");
+    let oldest_after = |indexes: std::ops::RangeInclusive<u64>| {
+        for index in indexes {
+            put(&outbox, 1, index, &[("call", "record")]);
+        }
+        outbox.read(key(1, 0, 0), 1).expect("the read succeeds")[0].0.index
+    };
+    outbox.expect_export(true);
+    assert_eq!(oldest_after(1..=500), 1, "nothing is known to be exported");
+    assert_eq!(outbox.usage(), OutboxUsage { stored: 500, room: 1_000, added: 500 });
+    outbox.mark_exported(2, 500);
+    outbox.mark_exported(1, 200);
+    assert_eq!(oldest_after(501..=1_000), 201);
+    outbox.mark_exported(1, 1_000);
+    assert_eq!(oldest_after(1_001..=1_001), 902);
+    assert_eq!(oldest_after(1_002..=1_300), 1_001);
+    outbox.expect_export(false);
+    assert_eq!(oldest_after(1_301..=1_301), 1_202);
 }
 
 #[test]

@@ -114,8 +114,8 @@ pub struct NodeConfig {
     #[arg(long, env = "CORDBOARD_SECRETS", value_name = "DIR")]
     pub secrets: Option<PathBuf>,
     /// Number of records that the node keeps for each shard. They are the call history without a
-    /// history database, and the buffer for an outage with one. A call writes about 11 records. Use
-    /// the same value on all nodes.
+    /// history database. With one, records that it does not have yet stay beyond this limit. A call
+    /// writes about 11 records. Use the same value on all nodes.
     #[arg(
         long,
         env = "CORDBOARD_RECORD_BUFFER",

@@ -202,6 +202,8 @@ fn open_disk(
     let limits =
         CdrOutboxLimits { records_per_shard_max: config.record_buffer, ..Default::default() };
     let outbox = CdrOutbox::open(&dir.join("outbox"), limits).with_context(|| opened(dir))?;
+    // The node has yet to learn whether the cluster has a history database.
+    outbox.expect_export(true);
     let store = RaftDiskStore::open(dir, identity, RaftDiskConfig::default())
         .with_context(|| opened(dir))?;
     Ok((store, outbox))

@@ -5,6 +5,7 @@
 //! replica whenever it has work, and publishes their progress.
 
 mod backlog;
+mod buffer_forecast;
 mod cluster_environment;
 mod shard_exporter;
 
@@ -28,6 +29,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
+use buffer_forecast::BufferForecast;
 use cluster_environment::ClusterEnvironment;
 use shard_exporter::{ExportProgress, ReplicaRole, ShardExporter};
 
@@ -75,7 +77,7 @@ struct ExporterSlot {
 impl HistoryExport {
     pub(crate) async fn run(self) {
         let (mut exporters, mut written) = (Exporters::default(), self.records.written());
-        let mut outage = Outage::default();
+        let (mut outage, mut forecast) = (Outage::default(), BufferForecast::default());
         loop {
             written.mark_unchanged();
             if let Some(replicas) = self.shards.queries().replica_statuses().await {
@@ -84,7 +86,7 @@ impl HistoryExport {
                     self.start_due_exporters(&mut exporters, &replicas);
                 }
             }
-            let status = self.status(&exporters);
+            let status = self.status(&exporters, &mut forecast);
             outage.update(status.as_ref());
             self.metrics.set(status.as_ref());
             self.shards.queries().set_history_status(status);
@@ -133,6 +135,7 @@ impl HistoryExport {
         self.metrics.set_rewinds(rewinds, suspended_tenants);
         if attachment != exporters.attachment {
             self.dispatcher.set_database(attachment.clone());
+            self.records.expect_export(matches!(attachment, DatabaseAttachment::Attached(_)));
             *exporters = Exporters { cluster, attachment, ..Exporters::default() };
         }
         if exporters.attachment == DatabaseAttachment::Detached
@@ -191,7 +194,11 @@ impl HistoryExport {
     }
 
     /// Sums up the progress of all exporters, or returns `None` if there is no database.
-    fn status(&self, exporters: &Exporters) -> Option<HistoryExportStatus> {
+    fn status(
+        &self,
+        exporters: &Exporters,
+        forecast: &mut BufferForecast,
+    ) -> Option<HistoryExportStatus> {
         let is_offered = || !self.dispatcher.offered_databases().is_empty();
         let error = match exporters.attachment {
             DatabaseAttachment::Attached(_) => self.database_error(),
@@ -200,19 +207,20 @@ impl HistoryExport {
             _ => return None,
         };
         let refused_workers = self.dispatcher.refused_database_workers();
+        let usage = self.records.usage();
+        let backlogs = exporters.shards.values().map(|it| it.progress.borrow().backlog.records);
+        let percent = backlogs.sum::<u64>() * 100 / (usage.stored + usage.room).max(1);
+        let time_left = forecast.time_left(Instant::now(), usage);
         let mut status = HistoryExportStatus {
+            buffer_percent: percent.min(100) as u32,
+            buffer_left_ms: time_left.and_then(|left| left.as_millis().try_into().ok()),
             error: error.unwrap_or_default(),
             refused_workers: u32::try_from(refused_workers).unwrap_or(u32::MAX),
             ..HistoryExportStatus::default()
         };
         let now_ms = now_us() / 1_000;
-        for slot in exporters.shards.values() {
+        for slot in exporters.shards.values().filter(|slot| slot.role != ReplicaRole::Follower) {
             let progress = slot.progress.borrow();
-            let percent = progress.backlog.records * 100 / self.records.capacity().max(1);
-            status.buffer_percent = status.buffer_percent.max(percent.min(100) as u32);
-            if slot.role == ReplicaRole::Follower {
-                continue;
-            }
             let lag_ms = progress.backlog.oldest_ms.map_or(0, |at_ms| now_ms.saturating_sub(at_ms));
             status.lag_ms = status.lag_ms.max(lag_ms);
             if let Some(error) = progress.error.as_ref().filter(|_| status.error.is_empty()) {

@@ -142,6 +142,7 @@ fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExpo
             error: if one.error.is_empty() { other.error } else { one.error },
             lag_ms: one.lag_ms.max(other.lag_ms),
             buffer_percent: one.buffer_percent.max(other.buffer_percent),
+            buffer_left_ms: one.buffer_left_ms.into_iter().chain(other.buffer_left_ms).min(),
             refused_workers: one.refused_workers.max(other.refused_workers),
             ..HistoryExportStatus::default()
         })?;

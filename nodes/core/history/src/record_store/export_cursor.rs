@@ -5,7 +5,7 @@
 
 use std::{fmt, str::FromStr};
 
-use cluster::RaftStoreError;
+use cluster::{OutboxUsage, RaftStoreError};
 use prost::Message as _;
 use proto::v1::Record;
 
@@ -55,10 +55,26 @@ impl FromStr for ExportCursor {
 }
 
 impl RecordStore {
-    /// Returns the number of records that each shard keeps before the oldest are pruned.
+    /// Sets whether records stay until they are in the history database, or the disk is full.
+    pub fn expect_export(&self, is_expected: bool) {
+        self.outbox.expect_export(is_expected);
+    }
+
+    /// Notes that the history database has a shard's records up to a log index.
+    pub fn mark_exported(&self, shard: u32, index: u64) {
+        self.outbox.mark_exported(shard, index);
+    }
+
+    /// Returns the size of the store and its room for growth. It does not read the disk.
     #[must_use]
-    pub const fn capacity(&self) -> u64 {
-        self.outbox.capacity()
+    pub fn usage(&self) -> OutboxUsage {
+        self.outbox.usage()
+    }
+
+    /// Returns the number of stored records of a shard. It does not read the disk.
+    #[must_use]
+    pub fn stored(&self, shard: u32) -> u64 {
+        self.outbox.len(shard)
     }
 
     /// Returns the last log index that has produced records or may have, including the ranges that

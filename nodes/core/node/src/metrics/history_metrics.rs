@@ -8,6 +8,9 @@ use prometheus_client::{
 };
 use proto::v1::HistoryExportStatus;
 
+/// The time that is reported for the buffer of an idle node.
+const BUFFER_LEFT_SECONDS_MAX: u64 = 365 * 86_400;
+
 /// The state of this node's export. Clones share the values.
 #[derive(Debug, Clone, Default)]
 pub struct HistoryMetrics {
@@ -15,6 +18,7 @@ pub struct HistoryMetrics {
     up: Gauge,
     lag: Gauge<f64, AtomicU64>,
     buffer: Gauge<f64, AtomicU64>,
+    buffer_left: Gauge<f64, AtomicU64>,
     refused_workers: Gauge,
     recent_rewinds: Gauge,
     suspended_tenants: Gauge,
@@ -47,9 +51,15 @@ impl HistoryMetrics {
         );
         registry.register(
             "history_buffer_ratio",
-            "Share of `--record-buffer` that is waiting for the history database, in the fullest \
-             shard on this node. At 1, the oldest records are dropped",
+            "Share of this node's disk space for records that is waiting for the history database. \
+             At 1, the oldest records are dropped",
             self.buffer.clone(),
+        );
+        registry.register(
+            "history_buffer_left_seconds",
+            "How long this node can buffer further records for the history database, at the rate \
+             of the last five minutes. At most a year",
+            self.buffer_left.clone(),
         );
         registry.register(
             "history_refused_workers",
@@ -98,6 +108,8 @@ impl HistoryMetrics {
         self.up.set(status.is_some_and(|status| status.error.is_empty()).into());
         self.lag.set(status.map_or(0.0, |status| status.lag_ms as f64 / 1_000.0));
         self.buffer.set(status.map_or(0.0, |status| f64::from(status.buffer_percent) / 100.0));
+        let left_ms = status.and_then(|status| status.buffer_left_ms).unwrap_or(u64::MAX);
+        self.buffer_left.set((left_ms / 1_000).min(BUFFER_LEFT_SECONDS_MAX) as f64);
         self.refused_workers.set(status.map_or(0, |status| status.refused_workers.into()));
     }
 }

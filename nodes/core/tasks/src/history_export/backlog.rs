@@ -9,7 +9,7 @@ use history::RecordStore;
 /// The records of one shard that are not in the history database yet.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Backlog {
-    /// The number of records. It exceeds the buffer's capacity if records have been dropped.
+    /// The number of records. It includes those that were dropped for lack of disk space.
     pub(super) records: u64,
     /// The time of the oldest record, in Unix milliseconds.
     pub(super) oldest_ms: Option<u64>,
@@ -35,7 +35,7 @@ impl Backlog {
         };
         // Records that were dropped can no longer be subtracted when the export passes them. Once
         // it moves again, the backlog is at most what the buffer holds.
-        let records = if after > self.after { records.min(store.capacity()) } else { records };
+        let records = if after > self.after { records.min(store.stored(shard)) } else { records };
         Ok(Self { records, oldest_ms: store.first_time_after(shard, after)?, after, until })
     }
 }

@@ -332,7 +332,7 @@ impl ShardExporter {
                 from_ms = self.cursor.map(|cursor| cursor.at_ms),
                 until_ms,
                 "records were lost before they reached the history database; if the database was \
-                 down, raise --record-buffer"
+                 down, give the nodes larger disks"
             );
         }
         self.follows_gap = true;
@@ -377,6 +377,8 @@ impl ShardExporter {
 
     async fn measure_backlog(&self) -> Result<(), String> {
         let Some(after) = self.exported() else { return Ok(()) };
+        // A cursor that is ahead of this node's log may be from before a quorum recovery.
+        self.records.mark_exported(self.shard, after.min(self.records.last_index(self.shard)));
         let known = self.progress.borrow().backlog;
         let backlog = self.read(move |store, shard| known.updated(store, shard, after)).await?;
         self.progress.send_modify(|progress| progress.backlog = backlog);

@@ -12,7 +12,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{ToJson as _, impl_to_json},
-    output_rendering::{OutputRenderer, non_empty, text_cell},
+    output_rendering::{OutputRenderer, format_duration, non_empty, text_cell},
 };
 
 /// Show a summary of cluster health, calls and agents.
@@ -44,8 +44,9 @@ use crate::{
 ///
 /// - `history`: Present only if the cluster has a history database. It has the `error` that stops
 ///   the export or `null`, the age of the oldest unwritten record in `lag_ms`, the share of the
-///   nodes' buffer that is waiting in `buffer_percent`, and the number of `refused_workers`, which
-///   have another database. After the database has gone back in time, `rewinds` lists what was
+///   nodes' buffer that is waiting in `buffer_percent`, how long the rest will last at the current
+///   rate in `buffer_left_ms` (`null` while idle), and the number of `refused_workers`, which have
+///   another database. After the database has gone back in time, `rewinds` lists what was
 ///   `recovered` and `lost`, and `suspensions` the tenants that wait for `cordctl database resume`.
 ///
 /// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
@@ -96,7 +97,7 @@ fn describe_quarantine(quarantine: &QuarantinedTenant) -> String {
 }
 
 impl_to_json! { HistoryExportStatus =>
-    error: Nullable, lag_ms, buffer_percent, refused_workers, rewinds: OmitEmpty,
+    error: Nullable, lag_ms, buffer_percent, buffer_left_ms, refused_workers, rewinds: OmitEmpty,
     suspensions: OmitEmpty,
 }
 
@@ -116,11 +117,18 @@ fn describe_history(history: &HistoryExportStatus) -> String {
     }
 }
 
-/// Returns the lines about the suspensions and the latest rewinds.
+fn describe_time_left(ms: u64) -> String {
+    let time = if ms < 365 * 86_400_000 { format_duration(ms) } else { "over a year".to_owned() };
+    format!("has room for {time} at the current rate")
+}
+
+/// Returns the lines about the buffer, the suspensions and the latest rewinds.
 fn history_lines(history: &HistoryExportStatus) -> Vec<(&'static str, String)> {
     let suspensions = history.suspensions.iter().take(REWINDS_SHOWN_MAX).flat_map(suspension_lines);
     let latest = &history.rewinds[history.rewinds.len().saturating_sub(REWINDS_SHOWN_MAX)..];
-    let mut lines: Vec<_> = suspensions.chain(latest.iter().flat_map(rewind_lines)).collect();
+    let buffer = history.buffer_left_ms.map(|ms| ("record buffer", describe_time_left(ms)));
+    let rewinds = latest.iter().flat_map(rewind_lines);
+    let mut lines: Vec<_> = buffer.into_iter().chain(suspensions).chain(rewinds).collect();
     if history.rewinds.len().max(history.suspensions.len()) > REWINDS_SHOWN_MAX {
         lines.push(("more", "select a tenant with --tenant, or use -o json".to_owned()));
     }

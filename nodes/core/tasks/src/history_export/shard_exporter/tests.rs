@@ -256,6 +256,30 @@ async fn first_export_starts_at_the_oldest_record_and_a_full_buffer_is_reported(
 }
 
 #[tokio::test]
+async fn an_outage_beyond_the_record_limit_loses_nothing_on_a_leader_or_a_follower() {
+    for role in [ReplicaRole::Leader { applied: 5 }, ReplicaRole::Follower] {
+        let (world, mut first, mut node) = (World::default(), Node::new(10), Node::new(10));
+        node.store.expect_export(true);
+        first.apply(1..=5, 0);
+        first.lead(&world, 5).await;
+        node.apply(1..=5, 0);
+        node.run(&world, role).await;
+
+        world.fault.set(Fault::Down);
+        node.apply(6..=100, 0);
+        assert_eq!(node.lead(&world, 100).await.backlog.records, 95);
+        assert_eq!(node.store.stored(SHARD), 95, "the exported records made room");
+
+        world.fault.set(Fault::None);
+        world.confirmed.set(Some(100));
+        node.lead(&world, 100).await;
+        assert_eq!((world.calls(), world.gaps.get()), (ids(1..=100), 0));
+        node.apply(101..=101, 0);
+        assert_eq!(node.store.stored(SHARD), 10);
+    }
+}
+
+#[tokio::test]
 async fn records_after_a_quorum_recovery_are_exported_although_their_indexes_are_reused() {
     // The survivor's new log ends before, at or after the cursor of the lost leader.
     for applied in [13, 20, 25] {
