@@ -2,11 +2,11 @@
 //! never retries a failed flush.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::raft_store::{
     PersistedWriteBatch, RaftStore, RaftStoreError, RaftWriteBatch, RecoveredRaftState,
@@ -42,6 +42,19 @@ pub struct LogWriterCounters {
     pub batches: AtomicU64,
     /// Time spent flushing, in microseconds.
     pub flush_us: AtomicU64,
+    flush_started: Mutex<Option<Instant>>,
+}
+
+impl LogWriterCounters {
+    /// Returns how long the current flush has taken so far, or zero if there is none.
+    pub fn pending_flush_time(&self) -> Duration {
+        let started = self.flush_started.lock().unwrap_or_else(PoisonError::into_inner);
+        started.map_or(Duration::ZERO, |started| started.elapsed())
+    }
+
+    fn set_flush_started(&self, started: Option<Instant>) {
+        *self.flush_started.lock().unwrap_or_else(PoisonError::into_inner) = started;
+    }
 }
 
 /// The error returned after the log writer thread was stopped, or failed and called its `fatal`
@@ -240,7 +253,9 @@ fn flush<S: RaftStore>(
         }
     }
     let began = Instant::now();
+    counters.set_flush_started(Some(began));
     catch_storage_panic(|| store.write(&batch))?;
+    counters.set_flush_started(None);
     let flush_us = began.elapsed().as_micros() as u64;
     counters.flushes.fetch_add(1, Relaxed);
     counters.batches.fetch_add(batches, Relaxed);

@@ -13,6 +13,7 @@ mod replica_initial_sync;
 mod replica_snapshots;
 mod replica_status;
 mod snapshot_scheduler;
+mod stalled_disk;
 
 use std::collections::VecDeque;
 

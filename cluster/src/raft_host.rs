@@ -33,6 +33,8 @@ pub struct RaftHost<M: StateMachine> {
     /// When a batch becomes durable, each listed shard is told that this Raft `Ready` has been
     /// persisted.
     in_flight: VecDeque<(u64, Vec<(u32, u64)>)>,
+    /// The ticks for which writes have been in flight without any of them finishing.
+    disk_wait_ticks: u64,
     batches: u64,
     snapshot_scheduler: SnapshotScheduler,
     may_quiesce: bool,
@@ -54,6 +56,7 @@ impl<M: StateMachine> RaftHost<M> {
             dirty_shards: BTreeSet::new(),
             outgoing: Vec::new(),
             in_flight: VecDeque::new(),
+            disk_wait_ticks: 0,
             batches: 0,
             snapshot_scheduler: SnapshotScheduler::default(),
             may_quiesce: false,
@@ -87,8 +90,18 @@ impl<M: StateMachine> RaftHost<M> {
         self.dirty_shards.extend(self.snapshot_scheduler.tick());
         self.liveness.tick();
         self.send_heartbeats();
+        self.disk_wait_ticks += u64::from(!self.in_flight.is_empty());
+        let is_disk_stalled = self.is_disk_stalled();
+
         let mut wakes = 0;
         for (shard, group) in self.groups.iter_mut().filter(|(_, group)| !group.failed) {
+            if is_disk_stalled {
+                group.yield_to_working_disks();
+                self.dirty_shards.insert(*shard);
+                if group.is_waiting_for_disk() {
+                    continue;
+                }
+            }
             if group.is_quiesced() {
                 if wakes < self.config.wakes_per_tick_max
                     && group.should_wake(&self.config, &self.liveness)
@@ -116,6 +129,10 @@ impl<M: StateMachine> RaftHost<M> {
         let interval = self.heartbeat_interval();
         let is_idle = self.is_quiesced() && !self.liveness.may_fall_silent_within(interval);
         if is_idle { interval - self.liveness.now % interval } else { 1 }
+    }
+
+    fn is_disk_stalled(&self) -> bool {
+        self.disk_wait_ticks >= self.config.disk_stall_ticks
     }
 
     fn is_quiesced(&self) -> bool {
@@ -204,10 +221,14 @@ impl<M: StateMachine> RaftHost<M> {
             return;
         }
         let shard = message.shard;
+        let is_disk_stalled = self.is_disk_stalled();
         let Some(group) = self.groups.get_mut(&shard).filter(|group| !group.failed) else {
             self.counters.invalid_messages += 1;
             return;
         };
+        if is_disk_stalled && group.is_waiting_for_disk() {
+            return;
+        }
         if let Some(offer) = message.sleep {
             if self.may_quiesce {
                 let was_quiesced = group.is_quiesced();
@@ -263,6 +284,7 @@ impl<M: StateMachine> RaftHost<M> {
 
     /// Records that this batch and all earlier ones are durable. Call `drain` afterwards.
     pub fn persisted(&mut self, done: PersistedWriteBatch) {
+        self.disk_wait_ticks = 0;
         while self.in_flight.front().is_some_and(|(number, _)| *number <= done.batch) {
             let Some((_, readies)) = self.in_flight.pop_front() else { break };
             for (shard, ready) in readies {

@@ -20,6 +20,8 @@ pub struct RaftHostConfig {
     /// The interval in ticks between a leader's Raft heartbeats. It also applies to the
     /// node-to-node heartbeats that replace them while a shard is idle.
     pub heartbeat_ticks: usize,
+    /// The ticks without any finished write after which the disk counts as stalled.
+    pub disk_stall_ticks: u64,
     /// The number of idle ticks after which a shard may quiesce, meaning stop ticking and sending
     /// Raft heartbeats.
     pub quiesce_after_ticks: u64,
@@ -65,6 +67,7 @@ impl RaftHostConfig {
             election_ticks: 15,
             election_spread_ticks: 2,
             heartbeat_ticks: 3,
+            disk_stall_ticks: 100,
             quiesce_after_ticks: 50,
             quiesced_ping_ticks: 48,
             wakes_per_tick_max: 64,

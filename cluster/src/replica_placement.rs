@@ -60,6 +60,8 @@ pub struct ObservedNode {
     pub down_ms: u64,
     /// True if the node's disk is much slower than those of the other nodes.
     pub slow: bool,
+    /// True if a majority of the nodes agree that this node's system clock is wrong.
+    pub has_wrong_clock: bool,
     /// The shards of which the node stores a replica, whether or not it is a member of their Raft
     /// groups.
     pub replicas: BTreeSet<u32>,

@@ -1,5 +1,5 @@
-//! Plans leadership transfers, which move leaders off draining or slow nodes and balance them
-//! across the rest.
+//! Plans leadership transfers, which move leaders off nodes that are draining or have a slow disk or
+//! a wrong clock, and balance them across the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ pub(super) fn plan_transfers(
 }
 
 /// Chooses the next leader of a shard from `voters`. The node must be up and caught up with the
-/// current leader, and nodes with a slow disk are chosen last.
+/// current leader, and nodes with a slow disk or a wrong clock are chosen last.
 pub(super) fn best_successor(
     state: &ObservedClusterState,
     shard: &ObservedShard,
@@ -67,9 +67,15 @@ pub(super) fn best_successor(
     voters
         .filter(|node| shard.leader != Some(*node) && state.is_up(*node))
         .filter(|node| shard.caught_up.contains(node) && shard.active.contains(node))
-        .min_by_key(|node| (state.is_slow(*node), *node))
+        .min_by_key(|node| (is_impaired(state, *node), *node))
 }
 
 fn may_lead(state: &ObservedClusterState, node: u64) -> bool {
-    state.is_up(node) && state.desired_state(node) == DesiredNodeState::Stay && !state.is_slow(node)
+    state.is_up(node)
+        && state.desired_state(node) == DesiredNodeState::Stay
+        && !is_impaired(state, node)
+}
+
+fn is_impaired(state: &ObservedClusterState, node: u64) -> bool {
+    state.is_slow(node) || state.nodes.get(&node).is_some_and(|node| node.has_wrong_clock)
 }

@@ -35,6 +35,7 @@ use crate::{
     membership_view::MembershipView,
     metrics::{NodeMetrics, gauge_value},
     monotonic_clock::now_us,
+    node_vitals::NodeVitals,
     resource_limits::{self, ResourceLimit},
     state_machine::ShardStateMachine,
     tenant_placement::TenantPlacement,
@@ -83,6 +84,8 @@ pub struct ShardActorResources {
     pub metrics: Arc<NodeMetrics>,
     /// Collects the data from which call traces are built.
     pub traces: CallTraceBuffer,
+    /// Tells whether the node's clock has been checked.
+    pub vitals: NodeVitals,
     /// The duration of one Raft tick.
     pub tick: Duration,
 }
@@ -147,7 +150,11 @@ impl ShardActor {
     /// because a continuous stream of messages can starve the timer. Heartbeats would then stop,
     /// and another node would become leader.
     fn advance_time(&mut self) {
+        // The check corrects the clock before it ends, so the time must be read second.
+        let is_clock_checked = self.resources.vitals.is_clock_checked();
         self.core.set_now(now_us());
+        self.core.set_clock_checked(is_clock_checked);
+
         let ticks = self.ticks.take_due(Instant::now());
         if ticks == 0 {
             return;

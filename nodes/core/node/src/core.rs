@@ -4,6 +4,7 @@
 //! The caller is an actor in production and the simulator in tests. It supplies the inputs and the
 //! time, and performs the returned [`ShardIoEffects`]. This module contains no call routing logic.
 
+mod clock_changes;
 mod replica_lifecycle;
 mod shard_io_effects;
 mod stream_replies;
@@ -36,16 +37,15 @@ use crate::{
     tenant_placement::TenantPlacement,
 };
 
-/// Threshold in microseconds for detecting a process stall or a system clock adjustment. The clock
-/// is read on every Raft tick, so consecutive readings are normally much closer together.
-const CLOCK_JUMP_US: u64 = 1_000_000;
-
 /// The sans-IO state of all shard replicas that one actor owns. `M` is a [`ShardMachine`], or a
 /// wrapper that observes one in the simulator.
 pub struct ShardCore<M: ReplicaStateMachine = ShardStateMachine> {
     host: RaftHost<M>,
     /// The shards in which this node is leader and has applied an entry of its own term.
     led_shards: BTreeSet<u32>,
+    /// The shards whose elections this node has won before its clock was checked.
+    shards_awaiting_clock: BTreeSet<u32>,
+    is_clock_checked: bool,
     /// The leader-only state of each tenant, by tenant number.
     ///
     /// Entries are not removed when a tenant moves to another shard. Each holds the next ID for
@@ -75,6 +75,8 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
         Self {
             host,
             led_shards: BTreeSet::new(),
+            shards_awaiting_clock: BTreeSet::new(),
+            is_clock_checked: true,
             leaders: BTreeMap::new(),
             busy_tenants: BTreeSet::new(),
             placement: TenantPlacement::default(),
@@ -89,25 +91,6 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
     /// Sets the mapping from tenants to shards.
     pub fn set_placement(&mut self, placement: TenantPlacement) {
         self.placement = placement;
-    }
-
-    /// Sets the current time. A time earlier than the previous one is ignored.
-    ///
-    /// After a forward clock jump, the ring timeouts of the tenants that this node leads are
-    /// extended by the same amount, so that the jump does not expire them.
-    pub fn set_now(&mut self, unix_us: u64) {
-        let passed_us = unix_us.saturating_sub(self.now_us);
-        if passed_us > CLOCK_JUMP_US {
-            for (&tenant, leader_state) in
-                self.leaders.iter_mut().filter(|(_, leader_state)| leader_state.leads())
-            {
-                leader_state.on_clock_jump(unix_us, passed_us);
-                if leader_state.is_busy() {
-                    self.busy_tenants.insert(tenant);
-                }
-            }
-        }
-        self.now_us = self.now_us.max(unix_us);
     }
 
     /// Performs one Raft tick and handles deadlines, leases and keep-alives.
@@ -238,6 +221,9 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
     /// # Errors
     /// Returns a leader hint if this node is not the leader or the shard is busy.
     pub fn propose_directory(&mut self, mut entry: DirectoryEntry) -> Result<(), NotLeader> {
+        if !self.may_write_time(0) {
+            return Err(not_leader(&self.host, &self.members, 0));
+        }
         entry.at_ms = self.now_us / 1_000;
         self.host.propose(0, entry.to_log_bytes()).map_err(|error| match error {
             ProposeError::NotLeader { .. }
@@ -252,6 +238,9 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
     /// # Errors
     /// Returns a leader hint if this node is not the leader or the shard is busy.
     pub fn propose_placement(&mut self, shard: u32, mut batch: Batch) -> Result<(), NotLeader> {
+        if !self.may_write_time(shard) {
+            return Err(not_leader(&self.host, &self.members, shard));
+        }
         batch.at_ms = self.now_us / 1_000;
         self.host
             .propose(shard, batch.encode_to_vec())
@@ -427,6 +416,10 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
     /// Starts acting as the shard's Raft leader. It is called once an entry of this node's term has
     /// been applied, which guarantees that the state machine is up to date.
     fn on_leadership_established(&mut self, shard: u32) {
+        if !self.may_write_time(shard) {
+            self.shards_awaiting_clock.insert(shard);
+            return;
+        }
         if !self.led_shards.insert(shard) {
             return;
         }
@@ -466,6 +459,7 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
 
     /// Stops acting as the shard's leader and notifies the waiting clients.
     fn on_leadership_lost(&mut self, shard: u32) {
+        self.shards_awaiting_clock.remove(&shard);
         if !self.led_shards.remove(&shard) {
             return;
         }

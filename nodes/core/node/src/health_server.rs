@@ -23,6 +23,7 @@ use crate::{
         NodeMetrics, QUEUES_MAX, ShardLabel, TenantGauges, TenantInfoLabel, TenantLabel,
         gauge_value,
     },
+    monotonic_clock::now_ms,
     readiness_check::ReadinessCheck,
 };
 
@@ -138,6 +139,7 @@ async fn scrape(node: &MonitoredNode) -> String {
     metrics.cluster.shards_idle.set(gauge_value(
         description.replicas.iter().filter(|replica| replica.asleep).count() as u64,
     ));
+    metrics.machine.update(node.queries.vitals());
     metrics.record_gaps.set(gauge_value(node.queries.record_gaps() as u64));
     metrics.dependencies.set(&node.dependencies.statuses(None).await);
     metrics.certificates.set(node.tls.expiry_times());
@@ -153,9 +155,14 @@ async fn scrape(node: &MonitoredNode) -> String {
     // Clear the gauges, so that a tenant that has moved appears only on its current shard.
     metrics.queues.clear();
     metrics.tenant_info.clear();
-    [&metrics.calls_waiting, &metrics.calls_talking, &metrics.agents_ready]
-        .into_iter()
-        .for_each(TenantGauges::clear);
+    [
+        &metrics.calls_waiting,
+        &metrics.calls_talking,
+        &metrics.agents_ready,
+        &metrics.log_time_ahead,
+    ]
+    .into_iter()
+    .for_each(TenantGauges::clear);
     for TenantSummary { shard, tenant, name, totals, queues } in tenants {
         let tenant_name = name.display_name().to_owned();
         let info = TenantInfoLabel { shard, tenant, tenant_name };
@@ -168,6 +175,8 @@ async fn scrape(node: &MonitoredNode) -> String {
         set(&metrics.calls_waiting, totals.calls_waiting);
         set(&metrics.calls_talking, totals.calls_talking);
         set(&metrics.agents_ready, totals.agents_ready);
+        let ahead_seconds = totals.at_ms.saturating_sub(now_ms()) / 1_000;
+        metrics.log_time_ahead.get_or_create_owned(&label).set(gauge_value(ahead_seconds));
     }
     for shard in shards {
         let label = ShardLabel { shard: shard.id };

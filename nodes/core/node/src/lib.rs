@@ -14,7 +14,7 @@
 //! A module imports only from its own layer and the layers listed before it. A test in
 //! `tests/tests/architecture/module_cycles.rs` rejects import cycles between top-level modules.
 //!
-//! 1. **Foundations**, which know nothing of replicas: [`monotonic_clock`], [`resource_limits`],
+//! 1. **Foundations**, which know nothing of replicas: [`monotonic_clock`], [`node_vitals`], [`resource_limits`],
 //!    [`metrics`], [`cluster_members`], [`rbac`], [`grpc_metadata`], [`acd_proto_conversion`],
 //!    [`refused_calls`], [`gateway_spools`], `gateway_relay`, `sip_trace_relay`, `disk_failure`,
 //!    `audio_transfer`, `idempotent_attempt` and `task_dispatcher`.
@@ -25,8 +25,8 @@
 //!    `replica_manager` and [`local_queries`].
 //! 4. **Access to the whole cluster**: [`shard_router`], `voicemail_store` and `audio_store`.
 //! 5. **Background tasks** and their [`node_config`]: `config_distributor`, `placement_scheduler`,
-//!    [`tenant_moves`], `local_erasure`, `record_backfill`, `audio_sync`, `quorum_recovery` and
-//!    `dependency_health`.
+//!    [`tenant_moves`], `local_erasure`, `record_backfill`, `audio_sync`, `quorum_recovery`,
+//!    `clock_monitor` and `dependency_health`.
 //! 6. **The internal gRPC services**: `services`.
 //! 7. **The process**: `readiness_check`, `health_server`, `cluster_join`, `membership_sync`,
 //!    `cluster_bootstrap`, `node_startup` and `node_lifecycle`.
@@ -37,6 +37,7 @@ pub mod audio_store;
 mod audio_sync;
 pub mod audio_transfer;
 pub mod call_traces;
+mod clock_monitor;
 mod cluster_bootstrap;
 mod cluster_join;
 pub mod cluster_members;
@@ -59,6 +60,7 @@ pub mod monotonic_clock;
 pub mod node_config;
 mod node_lifecycle;
 mod node_startup;
+pub mod node_vitals;
 pub mod placement_scheduler;
 pub mod poll_timer;
 pub mod quorum_recovery;

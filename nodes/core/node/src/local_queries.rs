@@ -25,10 +25,7 @@ pub use stats_query::StatsQueryError;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::Arc,
     time::Instant,
 };
 
@@ -50,6 +47,7 @@ use crate::{
     core::ShardCore,
     directory::Directory,
     monotonic_clock::now_us,
+    node_vitals::NodeVitals,
     resource_limits::{self, ResourceLimit},
     shard_actor_map::ShardActorMap,
     state_machine::ShardStateMachine,
@@ -65,8 +63,8 @@ pub struct NodeBootInfo {
     pub boot_count: u64,
     /// A random ID of this process.
     pub process: u64,
-    /// Mean time in microseconds of recent Raft log flushes to disk, or 0 if there were none.
-    pub flush_us: Arc<AtomicU64>,
+    /// The state of the machine's disk and clock.
+    pub vitals: NodeVitals,
 }
 
 /// Runs queries against this node's replicas and its stored CDRs and events. Cloning is cheap.
@@ -118,6 +116,11 @@ impl LocalReplicaQueries {
             history_status: watch::Sender::default(),
             version,
         }
+    }
+
+    /// Returns the state of this node's disk and clock.
+    pub(crate) const fn vitals(&self) -> &NodeVitals {
+        &self.boot.vitals
     }
 
     /// Returns the record of which shard replicas on this node have all of their audio files.
@@ -445,12 +448,14 @@ impl LocalReplicaQueries {
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             id: own_id,
         };
-        let NodeBootInfo { disk_id, boot_count, process, flush_us } = &self.boot;
+        let NodeBootInfo { disk_id, boot_count, process, vitals } = &self.boot;
         Some(NodeDescription {
             info: Some(info),
             shards,
             replicas,
-            flush_us: flush_us.load(Ordering::Relaxed),
+            flush_us: vitals.mean_flush_us(),
+            disk_stalled_ms: vitals.disk_stall().map_or(0, |stall| stall.as_millis() as u64),
+            clock: Some(vitals.clock()),
             seal: *disk_id,
             rules_max: acd::LATEST_VERSION,
             life: *boot_count,

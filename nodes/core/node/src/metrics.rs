@@ -23,6 +23,7 @@ pub mod dependency_metrics;
 pub mod email_metrics;
 pub mod history_metrics;
 pub mod http_lookup_metrics;
+mod machine_metrics;
 pub mod mailbox_metrics;
 pub mod recording_metrics;
 pub mod sms_metrics;
@@ -266,6 +267,9 @@ pub struct NodeMetrics {
     pub calls_talking: TenantGauges,
     /// Agents who are ready for a call.
     pub agents_ready: TenantGauges,
+    /// How far each tenant's log time is ahead of the node's time.
+    pub(crate) log_time_ahead: TenantGauges,
+    pub(crate) machine: machine_metrics::MachineMetrics,
     /// The name of each tenant.
     pub tenant_info: Family<TenantInfoLabel, Gauge>,
     /// The tenants that this node has quarantined.
@@ -391,6 +395,12 @@ impl Default for NodeMetrics {
                 "agents_ready",
                 "Number of the tenant's agents who are ready for a call, as seen by this node",
             ),
+            log_time_ahead: registry.add(
+                "log_time_ahead_seconds",
+                "How far the time of the tenant's latest command is in the future. Opening hours and records follow \
+                 that time",
+            ),
+            machine: machine_metrics::MachineMetrics::register(registry),
             tenant_info: registry.add(
                 "tenant_info",
                 "Always 1. The `tenant_name` label gives the name of the tenant whose number is in the `tenant` label of \
@@ -512,7 +522,12 @@ pub fn metrics_sample() -> String {
     for family in [&metrics.leads, &metrics.applied_index, &metrics.term] {
         family.get_or_create_owned(&ShardLabel { shard: 1 }).set(0);
     }
-    for family in [&metrics.calls_waiting, &metrics.calls_talking, &metrics.agents_ready] {
+    for family in [
+        &metrics.calls_waiting,
+        &metrics.calls_talking,
+        &metrics.agents_ready,
+        &metrics.log_time_ahead,
+    ] {
         family.get_or_create_owned(&TenantLabel { shard: 1, tenant: 1 }).set(0);
     }
     let tenant = TenantInfoLabel { shard: 1, tenant: 1, tenant_name: "main".to_owned() };

@@ -30,6 +30,7 @@ use crate::{
     actor::TransferAllLeaderships,
     audio_store::AudioStore,
     call_traces::{CallTraceBuffer, CallTraceExporter},
+    clock_monitor::ClockMonitor,
     cluster_join::NodeRejected,
     cluster_members::ClusterMembers,
     dependency_health::DependencyHealth,
@@ -197,13 +198,20 @@ async fn start(
     let metrics = Arc::new(NodeMetrics::default());
     metrics.set_build_info(&config.id);
 
+    // If other nodes are running, this corrects a wrong clock before anything uses it.
+    let clock_monitor = ClockMonitor {
+        own_node,
+        members: members.clone(),
+        channels: join_client.channels.clone(),
+        vitals: boot.vitals.clone(),
+    };
+    clock_monitor.compare().await;
+
     let replicas: Vec<u32> = disk.initial.replicas.iter().map(|row| row.shard).collect();
     let stored = disk.initial.stored.clone();
     let (shard_runtime, events) =
-        shard_threads::start(config, &members, own_node, disk, boot.disk_id, &metrics, &traces)
-            .await?;
+        shard_threads::start(config, &members, own_node, disk, &boot, &metrics, &traces).await?;
 
-    let flush_us = Arc::clone(&boot.flush_us);
     let ShardThreads { actors, placement, records, writer, counters, .. } = &shard_runtime;
     let owners = ShardActorMap::new(actors.clone(), replicas, placement.clone());
     let queries =
@@ -225,15 +233,9 @@ async fn start(
 
     let counters = Arc::clone(counters);
     let ShardActorEvents { leadership_gained, external_requests } = events;
-    let (mut tasks, rejections) = background_tasks::spawn(
-        config,
-        &context,
-        leadership_gained,
-        join_client,
-        counters,
-        flush_us,
-        joined,
-    );
+    let (mut tasks, rejections) =
+        background_tasks::spawn(config, &context, leadership_gained, join_client, counters, joined);
+    tasks.spawn(clock_monitor.run());
     for results in embedded_results {
         tasks.spawn_on(results, &context.io_runtime);
     }

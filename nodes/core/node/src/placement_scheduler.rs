@@ -131,7 +131,10 @@ fn log_availability(before: &ObservedClusterState, now: &ObservedClusterState) {
         let id = crate::cluster_members::node_id(*number);
         match (before.nodes.get(number).is_none_or(|node| node.up), node.up) {
             (true, false) if node.desired_state != DesiredNodeState::Leave => {
-                tracing::warn!(node = id, "the node is down: it does not answer health checks")
+                tracing::warn!(
+                    node = id,
+                    "the node is down: it does not answer health checks, or its disk is stalled"
+                )
             }
             (false, true) => tracing::info!(node = id, "the node is up"),
             _ => {}

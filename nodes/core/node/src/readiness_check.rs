@@ -43,6 +43,11 @@ impl ReadinessCheck {
 
     /// Returns the reasons why the node is not ready, one per line, or no text if it is ready.
     pub(crate) async fn unready_reasons(&self) -> String {
+        // This comes first, because a stalled disk can also block the shard actors.
+        if let Some(stall) = self.shards.queries().vitals().disk_stall() {
+            return format!("the disk has not finished a write for {} s\n", stall.as_secs());
+        }
+
         let Some(description) = self.shards.queries().describe().await else {
             return "this node is overloaded or shutting down\n".to_owned();
         };

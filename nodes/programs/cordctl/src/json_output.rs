@@ -164,7 +164,7 @@ macro_rules! impl_to_json_with_serde {
 }
 
 impl_to_json_with_serde! {
-    bool, u32, u64, f64, str, String, PathBuf, Value, HashMap<String, String>,
+    bool, u32, u64, i64, f64, str, String, PathBuf, Value, HashMap<String, String>,
     BTreeMap<&str, &str>, BTreeMap<&str, u32>, BTreeMap<&str, u64>
 }
 

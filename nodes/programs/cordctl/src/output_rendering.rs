@@ -179,7 +179,8 @@ impl StateSeverity {
         match state {
             "up" | "ready" | "completed" | "created" | "erased" => Self::Good,
             "reserved" | "talking" | "offered" | "wrap-up" | "changed" => Self::Busy,
-            "down" | "none" | "abandoned" | "refused" | "failed" | "incomplete" => Self::Bad,
+            "down" | "stalled" | "wrong-clock" | "none" | "abandoned" | "refused" | "failed"
+            | "incomplete" => Self::Bad,
             _ => Self::Plain,
         }
     }

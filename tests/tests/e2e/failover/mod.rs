@@ -2,6 +2,7 @@
 
 mod failover_by_call_state;
 mod faults;
+mod faulty_machines;
 mod gateway_crash;
 mod gateway_failover;
 mod node_failover;

@@ -97,6 +97,7 @@ fn play(seed: u64, database: &TestDatabase) -> anyhow::Result<()> {
         // A node's clock follows a step at once only if it is longer than five minutes.
         offset_seconds += 60 * if rng.bool() { rng.i64(6..20) } else { rng.i64(120..320) };
         clock.set_offset(offset_seconds)?;
+        wait_until_nodes_follow_their_clocks(&mut cluster)?;
         if round == failover_round {
             let leader = cluster.leader(1)?;
             cluster.kill(&leader)?;
@@ -123,4 +124,15 @@ fn play(seed: u64, database: &TestDatabase) -> anyhow::Result<()> {
     sources.compare_searches(QUEUES[rng.usize(..2)])?;
     sources.compare_numbers()?;
     sources.check_coverage()
+}
+
+/// Waits until each running node has learned from the others that the jump of its clock is right.
+fn wait_until_nodes_follow_their_clocks(cluster: &mut DevCluster) -> anyhow::Result<()> {
+    for node in ["n1", "n2", "n3"] {
+        tests::condition_polling::wait_for(&format!("{node} follows the clocks"), || {
+            let offset = cluster.metric(node, "cordboard_node_clock_offset_seconds");
+            offset.map_or(Some(()), |seconds| (seconds.abs() < 5.0).then_some(()))
+        })?;
+    }
+    Ok(())
 }

@@ -3,7 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use node::{cluster_members::node_id, monotonic_clock::now_us};
+use node::{
+    cluster_members::node_id,
+    monotonic_clock::{TOLERANCE_US, now_ms, now_us},
+    node_vitals::clock_error_ms,
+};
 use proto::v1::{
     GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, QuarantinedTenant, ShardInfo,
     Status as Overview, TenantRow, Totals, TotalsRequest, peer_query_reply::PeerQueryResult,
@@ -64,6 +68,7 @@ impl ClusterQuerier {
         let nodes: Vec<NodeInfo> = nodes.collect();
         let history = export_status(&described);
         let quarantined = quarantined_tenants(&described);
+        let faults = machine_faults(&described);
         let shards =
             merge_shard_info(described.into_iter().filter_map(|(_, description)| description));
         let status = Overview {
@@ -74,6 +79,7 @@ impl ClusterQuerier {
             at_ms: now_us() / 1_000,
             answered_by: self.shards.queries().own_id(),
             history,
+            faults,
             ..Overview::default()
         };
         ClusterOverview { status, nodes, shards, quarantined, ..ClusterOverview::default() }
@@ -109,6 +115,7 @@ impl ClusterQuerier {
                 status.quarantined_tenants.push(QuarantinedTenant { tenant, ..quarantined });
             }
             let PeerQueryResult::Totals(totals) = totals else { continue };
+            status.faults.extend(log_time_fault(&row.name, totals.at_ms));
             status.calls_waiting += totals.calls_waiting;
             status.calls_talking += totals.calls_talking;
             status.agents_ready += totals.agents_ready;
@@ -152,6 +159,44 @@ fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExpo
         status.error = format!("{} does not use the history database yet", node_id(number));
     }
     Some(status)
+}
+
+/// Describes each stalled disk and each wrong clock.
+fn machine_faults(nodes: &[(u64, Option<NodeDescription>)]) -> Vec<String> {
+    let mut faults = Vec::new();
+    for (id, node) in nodes.iter().filter_map(|(number, it)| Some((node_id(*number), it.as_ref()?)))
+    {
+        if node.disk_stalled_ms > 0 {
+            let stall = duration_text(node.disk_stalled_ms);
+            faults.push(format!("the disk of {id} has not finished a write for {stall}"));
+        }
+
+        let error_ms = clock_error_ms(node);
+        if error_ms != 0 {
+            let error = duration_text(error_ms.unsigned_abs());
+            let direction = if error_ms > 0 { "ahead of" } else { "behind" };
+            faults.push(format!("the clock of {id} is {error} {direction} the cluster's time"));
+        }
+    }
+    faults
+}
+
+/// Describes a tenant whose latest command carries a time in the future.
+fn log_time_fault(tenant: &str, at_ms: u64) -> Option<String> {
+    let ahead_ms = at_ms.saturating_sub(now_ms());
+    (ahead_ms > 2 * TOLERANCE_US / 1_000).then(|| {
+        let ahead = duration_text(ahead_ms);
+        format!(
+            "the time of tenant {tenant} is {ahead} ahead; see docs/alerts.md#cordboardlogtimeahead"
+        )
+    })
+}
+
+/// Rounds a duration to a unit of which it has at least two.
+fn duration_text(ms: u64) -> String {
+    let units = [(86_400_000, "days"), (3_600_000, "h"), (60_000, "min")];
+    let (unit_ms, unit) = units.into_iter().find(|(it, _)| ms >= 2 * it).unwrap_or((1_000, "s"));
+    format!("{} {unit}", ms.saturating_add(unit_ms / 2) / unit_ms)
 }
 
 /// Merges the nodes' quarantines into one row per tenant.

@@ -157,8 +157,9 @@ impl ClusterQuerier {
 
     /// Returns the rejected calls of all tenants, newest first.
     pub async fn refused_calls(&self) -> Vec<RefusedCall> {
-        let descriptions =
-            self.describe_each(DescribeRequest { refusals: true, spools: false }).await;
+        let descriptions = self
+            .describe_each(DescribeRequest { refusals: true, ..DescribeRequest::default() })
+            .await;
         merge_reports(
             descriptions.into_iter().filter_map(|(_, node)| node).flat_map(|node| node.refusals),
         )
@@ -269,7 +270,7 @@ impl ClusterQuerier {
 
     /// Returns the gateways of all tenants, with the size of their recording spools.
     pub async fn gateways_with_spools(&self) -> Result<Vec<GatewayInfo>, Status> {
-        let request = DescribeRequest { refusals: false, spools: true };
+        let request = DescribeRequest { spools: true, ..DescribeRequest::default() };
         let (gateways, descriptions) = tokio::join!(self.gateways(), self.describe_each(request));
         let nodes = descriptions.into_iter().filter_map(|(_, node)| node);
         let reports: Vec<_> = nodes.flat_map(|node| node.spools).collect();

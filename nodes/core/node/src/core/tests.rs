@@ -4,6 +4,7 @@
 mod clock_jumps;
 mod gateway_failover;
 mod in_memory_cluster;
+mod stalled_disks;
 
 use std::collections::BTreeSet;
 

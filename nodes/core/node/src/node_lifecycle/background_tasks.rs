@@ -24,6 +24,7 @@ use crate::{
     membership_sync::MembershipSync,
     metrics::{NodeMetrics, gauge_value},
     node_config::NodeConfig,
+    node_vitals::NodeVitals,
     placement_scheduler::PlacementScheduler,
     poll_timer::next_poll,
     readiness_check::JoinTime,
@@ -39,7 +40,6 @@ pub(super) fn spawn(
     leadership_gained: mpsc::UnboundedReceiver<u32>,
     join_client: JoinClient,
     counters: Arc<LogWriterCounters>,
-    flush_us: Arc<AtomicU64>,
     joined: JoinTime,
 ) -> (JoinSet<()>, mpsc::Receiver<NodeRejected>) {
     let NodeContext {
@@ -136,24 +136,36 @@ pub(super) fn spawn(
         records.clone(),
         Arc::clone(metrics),
     ));
-    tasks.spawn(sample_flush_latency(counters, flush_us));
+    tasks.spawn(watch_disk(counters, context.queries.vitals().clone()));
     (tasks, rejection_receiver)
 }
 
-/// Periodically stores the mean duration of Raft log flushes in `flush_us`. The placement scheduler
-/// uses it to detect slow disks.
-async fn sample_flush_latency(counters: Arc<LogWriterCounters>, flush_us: Arc<AtomicU64>) {
+/// Periodically stores the mean duration of Raft log flushes, by which the placement scheduler
+/// detects slow disks, and logs when the disk stalls or recovers.
+async fn watch_disk(counters: Arc<LogWriterCounters>, vitals: NodeVitals) {
     let now =
         || (counters.flushes.load(Ordering::Relaxed), counters.flush_us.load(Ordering::Relaxed));
     let mut before = now();
+    let mut was_stalled = false;
     loop {
         next_poll(Duration::from_secs(2)).await;
         let after = now();
         // Keep the previous value if there were no flushes.
         if let Some(mean) = (after.1 - before.1).checked_div(after.0 - before.0) {
-            flush_us.store(mean, Ordering::Relaxed);
+            vitals.set_mean_flush_us(mean);
         }
         before = after;
+
+        let is_stalled = vitals.disk_stall().is_some();
+        if is_stalled && !was_stalled {
+            tracing::warn!(
+                "the disk does not finish a write of the Raft log, so this node leaves its shards to \
+                 the others; check the volume of --dir"
+            );
+        } else if was_stalled && !is_stalled {
+            tracing::info!("the disk responds again");
+        }
+        was_stalled = is_stalled;
     }
 }
 
@@ -166,6 +178,7 @@ async fn export_counters(
     let value = |count: &AtomicU64| count.load(Ordering::Relaxed);
     loop {
         metrics.log_flushes.set(value(&counters.flushes));
+        metrics.machine.set_flush_time_us(value(&counters.flush_us));
         metrics.log_batches.set(value(&counters.batches));
         metrics.records_buffered.set(gauge_value(records.buffered()));
         metrics.connections_refused.set(value(&listener.refused));

@@ -125,7 +125,9 @@ fn add_gateway_services(routes: &mut RoutesBuilder, context: &NodeContext) {
     let spools = SpoolReports::new(context.metrics.recordings.clone());
     let trace_relay = SipTraceRelay::default();
 
-    let followers = GatewayConfigStreams::new(owners.clone(), members.clone(), directory.clone());
+    let vitals = context.queries.vitals().clone();
+    let followers =
+        GatewayConfigStreams::new(owners.clone(), members.clone(), directory.clone(), vitals);
     let shard = ShardService::new(
         owners.clone(),
         followers,

@@ -34,6 +34,7 @@ use crate::{
     core::ShardCore,
     directory::GatewayConfigRevision,
     disk_failure::exit_on_disk_failure,
+    local_queries::NodeBootInfo,
     membership_view::MembershipView,
     metrics::NodeMetrics,
     monotonic_clock::now_us,
@@ -100,7 +101,7 @@ pub(super) async fn start(
     members: &ClusterMembers,
     own_node: u64,
     disk: OpenedDataDirectory,
-    disk_id: u64,
+    boot: &NodeBootInfo,
     metrics: &Arc<NodeMetrics>,
     traces: &CallTraceBuffer,
 ) -> anyhow::Result<(ShardThreads, ShardActorEvents)> {
@@ -120,11 +121,12 @@ pub(super) async fn start(
     let addresses = ActorAddresses::default();
     let writer =
         start_log_writer(RecordFlushingStore::new(store, records.clone()), Arc::clone(&addresses))?;
+    boot.vitals.observe_log_writer(writer.counters());
     let peer_config = PeerConfig {
         cluster: config.cluster.clone(),
         node: own_node,
         peers: peer_uris(members),
-        disk_id,
+        disk_id: boot.disk_id,
     };
     let peers = Arc::new(start_peer_client(config, &peer_config, Arc::clone(&addresses))?);
 
@@ -157,6 +159,7 @@ pub(super) async fn start(
             authenticator: authenticator.clone(),
             metrics: Arc::clone(metrics),
             traces: traces.clone(),
+            vitals: boot.vitals.clone(),
             tick: Duration::from_millis(config.tick_ms.max(1)),
         };
         let actor = ShardActor::new(core, resources);

@@ -4,7 +4,9 @@ use cluster::replica_placement::ObservedShard;
 use proto::v1::{ClusterView, NodeDesiredState, NodeRow, NodeView, ShardView};
 
 use super::{PlacementObservationState, PlacementObservations};
-use crate::{cluster_members::node_id, membership_view::MembershipView};
+use crate::{
+    cluster_members::node_id, membership_view::MembershipView, node_vitals::clock_error_ms,
+};
 
 /// Downtime in milliseconds after which a node is reported as `gone`.
 const GONE_AFTER_MS: u64 = 3_000;
@@ -48,7 +50,10 @@ impl PlacementObservationState {
             NodeDesiredState::Unspecified => "active",
         };
 
+        let description = self.descriptions.get(&number);
         NodeView {
+            disk_stalled_ms: description.map_or(0, |it| it.disk_stalled_ms),
+            clock_error_ms: description.map_or(0, clock_error_ms),
             up,
             gone_ms,
             replicas: count(replicas),

@@ -67,7 +67,8 @@ impl PlacementScheduler {
                 known.iter().copied().filter(|node| is_slow(&descriptions, *node)).collect();
             for number in known {
                 let row = membership.row(number);
-                let description = verified_description(number);
+                // A node that cannot write is as useless as one that is down, and is replaced too.
+                let description = verified_description(number).filter(|it| it.disk_stalled_ms == 0);
                 if description.is_some() {
                     state.last_response.insert(number, now);
                 }
@@ -96,6 +97,9 @@ impl PlacementScheduler {
                         down_ms: u64::try_from((now - last_response).as_millis())
                             .unwrap_or(u64::MAX),
                         slow: *score >= SLOW_POLLS,
+                        has_wrong_clock: description
+                            .and_then(|description| description.clock)
+                            .is_some_and(|clock| clock.is_wrong),
                         replicas: description
                             .map(|description| {
                                 description.replicas.iter().map(|replica| replica.shard).collect()

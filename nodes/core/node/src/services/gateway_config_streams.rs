@@ -1,7 +1,7 @@
 //! Streams the part of the cluster configuration that gateways need (`DirectoryView`) to each
 //! gateway: in full when necessary, and as diffs afterwards.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use futures::{Stream, stream};
 use proto::v1::{DirectoryView, FollowRequest};
@@ -14,9 +14,14 @@ use crate::{
     cluster_members::ClusterMembers,
     core::ShardCore,
     directory::{Directory, GatewayConfigRevision},
+    node_vitals::NodeVitals,
+    poll_timer::next_poll,
     shard_actor_map::ShardActorMap,
     state_machine::ShardStateMachine,
 };
+
+/// How often an idle stream checks that this node's copy of the configuration can still change.
+const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Streams configuration updates to all gateways that are connected to this node.
 #[derive(Clone)]
@@ -24,6 +29,7 @@ pub(crate) struct GatewayConfigStreams {
     owners: ShardActorMap,
     members: ClusterMembers,
     directory: watch::Receiver<GatewayConfigRevision>,
+    vitals: NodeVitals,
     /// The most recent complete configuration for gateways, cached so that gateways that connect at
     /// the same time share one copy.
     full_view: Arc<Mutex<Arc<DirectoryView>>>,
@@ -51,8 +57,9 @@ impl GatewayConfigStreams {
         owners: ShardActorMap,
         members: ClusterMembers,
         directory: watch::Receiver<GatewayConfigRevision>,
+        vitals: NodeVitals,
     ) -> Self {
-        Self { owners, members, directory, full_view: Arc::default() }
+        Self { owners, members, directory, vitals, full_view: Arc::default() }
     }
 
     /// Returns the stream of configuration updates for one gateway.
@@ -109,6 +116,11 @@ impl GatewayConfigSubscriber {
     /// Waits for the next update. After an error, the gateway reconnects.
     async fn next(mut self) -> Option<(Result<DirectoryView, Status>, Self)> {
         loop {
+            if self.streams.vitals.disk_stall().is_some() {
+                let stalled = Status::unavailable("this node's disk is stalled; try another node");
+                return Some((Err(stalled), self));
+            }
+
             let current = *self.streams.directory.borrow_and_update();
             if current.version > self.revision.version
                 || (current.version > 0 && !self.has_sent_first)
@@ -123,7 +135,10 @@ impl GatewayConfigSubscriber {
                 self.has_sent_first = true;
                 return Some((update, self));
             }
-            self.streams.directory.changed().await.ok()?;
+            tokio::select! {
+                changed = self.streams.directory.changed() => changed.ok()?,
+                () = next_poll(DISK_CHECK_INTERVAL) => {}
+            }
         }
     }
 

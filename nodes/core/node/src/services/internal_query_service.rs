@@ -45,6 +45,11 @@ impl query_server::Query for InternalQueryService {
         &self,
         request: Request<DescribeRequest>,
     ) -> Result<Response<NodeDescription>, Status> {
+        if request.get_ref().clock_only {
+            let clock = Some(self.queries.vitals().clock());
+            return Ok(Response::new(NodeDescription { clock, ..NodeDescription::default() }));
+        }
+
         let description = self.queries.describe().await;
         let mut description = description.ok_or_else(|| {
             Status::unavailable("this node is overloaded or shutting down; try another node")

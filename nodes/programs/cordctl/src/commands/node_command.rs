@@ -42,6 +42,11 @@ pub(crate) enum NodeCommand {
     /// - `place`: The node's cluster membership state, such as `drained`.
     ///
     /// - `slow`: True if the node's disk is much slower than the other nodes' disks.
+    ///
+    /// - `disk_stalled_ms`: For how long the node's disk has not finished a write, or 0.
+    ///
+    /// - `clock_error_ms`: How far the node's clock is ahead of the cluster's time, or behind it if
+    ///   negative. It is 0 if the two agree within five seconds.
     List,
     /// Register a node before it joins the cluster. Running `cordctl node add` is optional, because
     /// a node can join the cluster without being registered first.
@@ -143,10 +148,13 @@ struct NodeSummary {
     place: Option<String>,
     zone: Option<String>,
     slow: bool,
+    disk_stalled_ms: u64,
+    clock_error_ms: i64,
 }
 
 impl_to_json! { NodeSummary =>
-    id, grpc, up, leads, replicas, version, uptime_ms, place, zone, slow,
+    id, grpc, up, leads, replicas, version, uptime_ms, place, zone, slow, disk_stalled_ms,
+    clock_error_ms,
 }
 
 pub(crate) async fn run(
@@ -341,6 +349,8 @@ fn find<'a>(cluster_view: &'a ClusterView, id: &str) -> Option<&'a NodeView> {
 impl NodeSummary {
     const fn state(&self) -> &'static str {
         match (self.up, self.slow) {
+            (true, _) if self.disk_stalled_ms > 0 => "stalled",
+            (true, _) if self.clock_error_ms != 0 => "wrong-clock",
             (true, true) => "slow",
             (true, false) => "up",
             (false, _) => "down",
@@ -349,9 +359,9 @@ impl NodeSummary {
 
     fn new(node: NodeInfo, known: Option<NodeView>) -> Self {
         let NodeInfo { id, grpc, up, leads, replicas, version, uptime_ms } = node;
-        let (membership, slow) =
-            known.as_ref().map(|known| (known.state.clone(), known.slow)).unwrap_or_default();
-        let zone = known.and_then(|known| known.row).map(|row| row.zone).unwrap_or_default();
+        let NodeView { row, state: membership, slow, disk_stalled_ms, clock_error_ms, .. } =
+            known.unwrap_or_default();
+        let zone = row.map(|row| row.zone).unwrap_or_default();
         Self {
             id,
             grpc,
@@ -363,6 +373,8 @@ impl NodeSummary {
             place: non_empty(membership),
             zone: non_empty(zone),
             slow,
+            disk_stalled_ms,
+            clock_error_ms,
         }
     }
 }

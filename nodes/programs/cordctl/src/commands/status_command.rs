@@ -52,6 +52,9 @@ use crate::{
 /// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
 ///   the `nodes` that have quarantined it and the `command` that panicked.
 ///
+/// - `faults`: Present only if a node's disk is stalled, a node's clock is wrong, or a tenant's time
+///   is in the future. Each entry is a sentence.
+///
 /// - `dependencies`: The health of the external systems, worst first. Each entry has its `kind`,
 ///   `tenant` and `name`, the `state` (`up`, `degraded`, `down` or `unknown`), the latest `error`,
 ///   the failing `processes`, `failing_since_ms` and `used_at_ms`. A failing dependency does not
@@ -83,7 +86,7 @@ impl_to_json! { Status as it =>
     cluster, config_version, nodes_up, nodes_total, shards_led, shards_total, gateways_up,
     gateways_total, calls_waiting, calls_in_line = it.calls_waiting, calls_talking, agents_ready,
     agents_total, at_ms, answered_by, has_no_worker: OmitEmpty, history: OmitEmpty,
-    quarantined_tenants: OmitEmpty, dependencies: OmitEmpty,
+    quarantined_tenants: OmitEmpty, dependencies: OmitEmpty, faults: OmitEmpty,
 }
 
 impl_to_json! { QuarantinedTenant => tenant, nodes, command }
@@ -184,7 +187,8 @@ pub(crate) async fn show(
             .quarantined_tenants
             .iter()
             .map(|it| ("quarantined", text_cell(describe_quarantine(it))));
-        page.pairs(rows.into_iter().chain(history).chain(rewinds).chain(quarantines));
+        let faults = status.faults.iter().map(|fault| ("fault", text_cell(fault)));
+        page.pairs(rows.into_iter().chain(history).chain(rewinds).chain(quarantines).chain(faults));
         if status.history.as_ref().is_some_and(|history| history.refused_workers > 0) {
             page.pairs([("warning", text_cell(REFUSED_WORKER_WARNING))]);
         }

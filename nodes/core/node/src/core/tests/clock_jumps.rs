@@ -159,3 +159,44 @@ fn time_advances_after_leader_with_fast_clock() {
         "the ring times out on schedule although the old leader's clock was a minute fast"
     );
 }
+
+#[test]
+fn leader_with_an_unchecked_clock_writes_no_time() {
+    let (mut cluster, _) = ringing();
+    let old = cluster.leader();
+    let before_ms = cluster.shard_now_ms();
+    let others = [(old + 1) % 3, (old + 2) % 3];
+    for at in others {
+        cluster.core(at).set_clock_checked(false);
+        cluster.jump_clock_ms(at, JUMP_MS);
+    }
+    cluster.partition(old);
+    cluster.run_ms(2_000);
+    assert!(others.iter().all(|at| !cluster.core(*at).leads_any()));
+
+    // The check finds both clocks wrong, and corrects them.
+    for at in others {
+        cluster.set_clock_back_ms(at, JUMP_MS);
+        cluster.drain_only(at);
+        cluster.core(at).set_clock_checked(true);
+    }
+    cluster.run_ms(200);
+    assert_ne!(cluster.leader(), old);
+    assert!((before_ms..before_ms + 3_000).contains(&cluster.shard_now_ms()));
+}
+
+#[test]
+fn leader_keeps_working_after_its_clock_is_set_back() {
+    let (mut cluster, _) = ringing();
+    let leader = cluster.leader();
+    cluster.jump_clock_ms(leader, JUMP_MS);
+    cluster.run_ms(200);
+    cluster.set_clock_back_ms(leader, JUMP_MS);
+    cluster.run_ms(200);
+    cluster.submit_accepted(offer(0xc2));
+    assert!(is_ringing(&cluster));
+
+    // No gateway has reconnected, and its lease runs on the corrected clock.
+    cluster.run_ms(4_000);
+    assert!(!cluster.gateway_is_up(GATEWAY));
+}

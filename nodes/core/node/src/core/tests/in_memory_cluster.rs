@@ -56,6 +56,8 @@ pub(super) struct InMemoryCluster {
     /// The offset of each node's clock in microseconds.
     clock_offsets_us: [u64; 3],
     partition: BTreeSet<usize>,
+    /// The nodes whose disks are stalled, each with the writes that wait for it.
+    stalled_disks: BTreeMap<usize, Vec<cluster::RaftWriteBatch>>,
     outcomes: BTreeMap<SubmitStreamKey, Vec<Outcome>>,
     replies: BTreeMap<WatchStreamKey, Vec<WatchReply>>,
     closed: BTreeSet<WatchStreamKey>,
@@ -135,6 +137,7 @@ impl InMemoryCluster {
             now_us: START_US,
             clock_offsets_us: [0; 3],
             partition: BTreeSet::new(),
+            stalled_disks: BTreeMap::new(),
             outcomes: BTreeMap::new(),
             replies: BTreeMap::new(),
             closed: BTreeSet::new(),
@@ -216,6 +219,9 @@ impl InMemoryCluster {
             self.restored.insert(at);
         }
         let mut again = effects.has_more;
+        if let Some(waiting) = self.stalled_disks.get_mut(&at) {
+            waiting.extend(effects.write.take());
+        }
         if let Some(batch) = effects.write.take() {
             self.stores[at].write(&batch).expect("the in-memory write succeeds");
             core.persisted(batch.done());
@@ -240,8 +246,32 @@ impl InMemoryCluster {
         self.partition.insert(at);
     }
 
+    pub(super) fn stall_disk(&mut self, at: usize) {
+        self.stalled_disks.insert(at, Vec::new());
+    }
+
+    pub(super) fn waiting_writes(&self, at: usize) -> usize {
+        self.stalled_disks[&at].len()
+    }
+
+    pub(super) fn core(&mut self, at: usize) -> &mut ShardCore {
+        &mut self.cores[at]
+    }
+
+    /// Moves a node's clock back by a part of its earlier jumps.
+    pub(super) fn set_clock_back_ms(&mut self, at: usize, ms: u64) {
+        self.clock_offsets_us[at] -= ms * 1_000;
+    }
+
+    /// Ends all partitions and disk stalls.
     pub(super) fn heal(&mut self) {
         self.partition.clear();
+        for (at, waiting) in std::mem::take(&mut self.stalled_disks) {
+            for batch in waiting {
+                self.stores[at].write(&batch).expect("the in-memory write succeeds");
+                self.cores[at].persisted(batch.done());
+            }
+        }
     }
 
     /// Starts a leadership transfer to a node that is unreachable.
