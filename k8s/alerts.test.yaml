@@ -15,6 +15,14 @@ tests:
       - { series: 'cordboard_node_shard_term{shard="1",instance="a"}', values: '2+0x30 3+0x30' }
       - { series: 'cordboard_node_disk_size_bytes{instance="a"}', values: '100+0x60' }
       - { series: 'cordboard_node_disk_free_bytes{instance="a"}', values: '50+0x60' }
+      - { series: 'cordboard_node_raft_log_pending_flush_seconds{instance="a"}', values: '1+0x60' }
+      - { series: 'cordboard_node_raft_log_flushes_total{instance="a"}', values: '0+100x60' }
+      - { series: 'cordboard_node_raft_log_flush_seconds_total{instance="a"}', values: '0+2x60' }
+      - { series: 'cordboard_node_clock_offset_seconds{instance="a"}', values: '-1+0x60' }
+      - { series: 'cordboard_node_log_time_ahead_seconds{tenant="1",instance="a"}', values: '3+0x60' }
+      # One gateway is draining, and another takes the calls.
+      - { series: 'cordboard_gateway_calls_rejected_total{cause="unavailable",instance="h"}', values: '0+60x60' }
+      - { series: 'cordboard_gateway_calls_offered_total{instance="g"}', values: '0+60x60' }
       - { series: 'cordboard_node_records_buffered{instance="a"}', values: '0 5000 0+0x60' }
       - { series: 'cordboard_node_tenant_quarantined{tenant_name="acme",instance="a"}', values: '1+0x10 stale' }
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '0+0x10 1+0x20 0+0x30' }
@@ -52,6 +60,10 @@ tests:
       - { alertname: CordboardReplicaBehind, eval_time: 45m }
       - { alertname: CordboardElections, eval_time: 45m }
       - { alertname: CordboardDiskFills, eval_time: 45m }
+      - { alertname: CordboardDiskStalled, eval_time: 45m }
+      - { alertname: CordboardDiskSlow, eval_time: 45m }
+      - { alertname: CordboardClockWrong, eval_time: 45m }
+      - { alertname: CordboardLogTimeAhead, eval_time: 45m }
       - { alertname: CordboardRecordsWait, eval_time: 45m }
       - { alertname: CordboardRecordsMissing, eval_time: 45m }
       - { alertname: CordboardAudioMissing, eval_time: 45m }
@@ -81,6 +93,11 @@ tests:
       - { series: 'cordboard_node_shard_term{shard="1",instance="a"}', values: '1+1x60' }
       - { series: 'cordboard_node_disk_size_bytes{instance="a"}', values: '100+0x60' }
       - { series: 'cordboard_node_disk_free_bytes{instance="a"}', values: '10+0x60' }
+      - { series: 'cordboard_node_raft_log_pending_flush_seconds{instance="a"}', values: '0+60x60' }
+      - { series: 'cordboard_node_raft_log_flushes_total{instance="a"}', values: '0+100x60' }
+      - { series: 'cordboard_node_raft_log_flush_seconds_total{instance="a"}', values: '0+30x60' }
+      - { series: 'cordboard_node_clock_offset_seconds{instance="a"}', values: '-28800+0x60' }
+      - { series: 'cordboard_node_log_time_ahead_seconds{tenant="1",instance="a"}', values: '28800-6x60' }
       - { series: 'cordboard_node_records_buffered{instance="a"}', values: '5000+0x60' }
       - { series: 'cordboard_node_tenant_quarantined{tenant_name="acme",instance="a"}', values: '1+0x60' }
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '1+0x240' }
@@ -136,6 +153,22 @@ tests:
         eval_time: 55m
         exp_alerts:
           - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "Node a has only 10% of its disk space free", runbook_url: "docs/alerts.md#cordboarddiskfills" } }
+      - alertname: CordboardDiskStalled
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "The disk of node a finishes no write: the node takes no part in its shards", runbook_url: "docs/alerts.md#cordboarddiskstalled" } }
+      - alertname: CordboardDiskSlow
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "The disk of node a takes over 100 ms for an fsync, which delays calls", runbook_url: "docs/alerts.md#cordboarddiskslow" } }
+      - alertname: CordboardClockWrong
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "The clock of node a differs from the cluster's time: check NTP", runbook_url: "docs/alerts.md#cordboardclockwrong" } }
+      - alertname: CordboardLogTimeAhead
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { tenant: "1", severity: critical }, exp_annotations: { summary: "The time of tenant 1 is in the future, so its opening hours and records are wrong", runbook_url: "docs/alerts.md#cordboardlogtimeahead" } }
       - alertname: CordboardRecordsWait
         eval_time: 55m
         exp_alerts:
@@ -163,7 +196,7 @@ tests:
       - alertname: CordboardCallsRefused
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are rejecting new calls because they cannot reach a shard leader", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are turning new calls away: run cordctl call list --refused for the reason", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }
       - alertname: CordboardMediaOverloaded
         eval_time: 55m
         exp_alerts:
@@ -352,6 +385,8 @@ tests:
       - { series: 'cordboard_node_history_database_up{cordboard_cluster="down",instance="a"}', values: '1+0x9 0+0x60' }
       - { series: 'cordboard_node_history_lag_seconds{cordboard_cluster="down",instance="a"}', values: '0+0x9 0+60x60' }
       - { series: 'cordboard_node_history_buffer_ratio{cordboard_cluster="down",instance="a"}', values: '0+0x9 0+0.02x49 1+0x10' }
+      - { series: 'cordboard_node_history_buffer_left_seconds{cordboard_cluster="down",instance="a"}', values: '30000+0x9 3000-60x49 0+0x10' }
+      - { series: 'cordboard_node_history_buffer_left_seconds{cordboard_cluster="none",instance="c"}', values: '0+0x70' }
       - { series: 'cordboard_node_history_database_configured{cordboard_cluster="slow",instance="b"}', values: '1+0x70' }
       - { series: 'cordboard_node_history_database_up{cordboard_cluster="slow",instance="b"}', values: '1+0x70' }
       - { series: 'cordboard_node_history_lag_seconds{cordboard_cluster="slow",instance="b"}', values: '0+0x9 120+0x60' }
@@ -383,6 +418,11 @@ tests:
         exp_alerts:
           - { exp_labels: { severity: warning, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 60% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
           - { exp_labels: { severity: critical, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 60% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
+      - { alertname: CordboardHistoryBufferShort, eval_time: 24m }
+      - alertname: CordboardHistoryBufferShort
+        eval_time: 30m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: down }, exp_annotations: { summary: "The nodes can buffer records for the history database for only 30m 0s", runbook_url: "docs/alerts.md#cordboardhistorybuffershort" } }
       - alertname: CordboardDatabaseRewound
         eval_time: 11m
         exp_alerts:
@@ -639,3 +679,14 @@ tests:
           - { exp_labels: { severity: warning, name: one, tenant_name: acme }, exp_annotations: { summary: "The identity provider one of tenant acme is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardidentityproviderfailing" } }
       - { alertname: CordboardIdentityProviderFailing, eval_time: 6m }
   # End of the generated part.
+  # Every gateway is draining, so no call is taken.
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_gateway_calls_rejected_total{cause="unavailable",instance="g"}', values: '0+0x20 1+1x20' }
+      - { series: 'cordboard_gateway_calls_offered_total{instance="g"}', values: '0+1x10 10+0x30' }
+    alert_rule_test:
+      - { alertname: CordboardCallsRefused, eval_time: 5m }
+      - alertname: CordboardCallsRefused
+        eval_time: 7m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are turning new calls away: run cordctl call list --refused for the reason", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }

@@ -105,6 +105,34 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its disk space free"
           runbook_url: docs/alerts.md#cordboarddiskfills
+      - alert: CordboardDiskStalled
+        expr: cordboard_node_raft_log_pending_flush_seconds > 2
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} finishes no write: the node takes no part in its shards"
+          runbook_url: docs/alerts.md#cordboarddiskstalled
+      - alert: CordboardDiskSlow
+        expr: rate(cordboard_node_raft_log_flush_seconds_total[5m]) / rate(cordboard_node_raft_log_flushes_total[5m]) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} takes over 100 ms for an fsync, which delays calls"
+          runbook_url: docs/alerts.md#cordboarddiskslow
+      - alert: CordboardClockWrong
+        expr: abs(cordboard_node_clock_offset_seconds) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of node {{ $labels.instance }} differs from the cluster's time: check NTP"
+          runbook_url: docs/alerts.md#cordboardclockwrong
+      - alert: CordboardLogTimeAhead
+        expr: max by (cordboard_cluster, tenant) (cordboard_node_log_time_ahead_seconds) > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The time of tenant {{ $labels.tenant }} is in the future, so its opening hours and records are wrong"
+          runbook_url: docs/alerts.md#cordboardlogtimeahead
       - alert: CordboardRecordsWait
         expr: min_over_time(cordboard_node_records_buffered[5m]) > 1000
         labels: { severity: warning }
@@ -148,12 +176,16 @@ groups:
         annotations:
           summary: "Gateway {{ $labels.instance }} is not receiving configuration changes: check its log"
           runbook_url: docs/alerts.md#cordboardgatewaybehind
+      # A gateway that is starting or draining refuses calls on purpose, which matters only if no other takes them.
       - alert: CordboardCallsRefused
-        expr: sum by (cordboard_cluster) (rate(cordboard_gateway_calls_refused_total[5m])) > 0
+        expr: >-
+          sum by (cordboard_cluster) (rate(cordboard_gateway_calls_refused_total[5m])) > 0
+          or (sum by (cordboard_cluster) (rate(cordboard_gateway_calls_rejected_total{cause="unavailable"}[1m])) > 0
+          unless sum by (cordboard_cluster) (rate(cordboard_gateway_calls_offered_total[1m])) > 0)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Gateways are rejecting new calls because they cannot reach a shard leader"
+          summary: "Gateways are turning new calls away: run cordctl call list --refused for the reason"
           runbook_url: docs/alerts.md#cordboardcallsrefused
       - alert: CordboardMediaOverloaded
         expr: rate(cordboard_gateway_admission_total{verdict="refused_media"}[5m]) > 0
@@ -288,6 +320,13 @@ groups:
         annotations:
           summary: "The records that wait for the history database fill {{ $value | humanizePercentage }} of the nodes' buffer"
           runbook_url: docs/alerts.md#cordboardhistorybufferfilling
+      - alert: CordboardHistoryBufferShort
+        expr: min by (cordboard_cluster) (cordboard_node_history_buffer_left_seconds and cordboard_node_history_database_configured == 1) < 8 * 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes can buffer records for the history database for only {{ $value | humanizeDuration }}"
+          runbook_url: docs/alerts.md#cordboardhistorybuffershort
       - alert: CordboardDatabaseRewound
         expr: max by (cordboard_cluster) (cordboard_node_history_recent_rewinds) > 0
         labels: { severity: warning }
