@@ -31,7 +31,7 @@ const CERTIFICATE_NAMES: [&str; 2] = ["sbc.localhost", "*.carrier.localhost"];
 const CONFIG: &str = "\
 --- { kind: Queue, name: support }
 --- { kind: Number, name: '5000', route: { queue: support } }
---- { kind: Trunk, name: inbound, addresses: [127.0.0.2/32], domain: sip.carrier.localhost, hosts: [{ host: 127.0.0.9, port: 9 }] }
+--- { kind: Trunk, name: inbound, addresses: [127.0.0.2/32], domain: sip.carrier.localhost }
 ";
 
 struct Installation {

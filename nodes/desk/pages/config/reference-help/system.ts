@@ -136,8 +136,8 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
   ],
   'trunk.diversion': ['Sendet Diversion (RFC 5806) zusätzlich zu History-Info.', 'Отправляет Diversion (RFC 5806) в дополнение к History-Info.'],
   'trunk.domain': [
-    'Die Domain in From-Header und Request-URI ausgehender Anrufe. Ohne Angabe der jeweilige SIP-Server.',
-    'Домен в заголовке From и Request-URI исходящих звонков. Если пусто — вызываемый сервер SIP.',
+    'Die Domain in From-Header und Request-URI ausgehender Anrufe. Ohne Angabe der jeweilige SIP-Server. Beim Fortsetzen eines Anrufs gilt ein TLS-Zertifikat für diesen Namen.',
+    'Домен в заголовке From и Request-URI исходящих звонков. Если пусто — вызываемый сервер SIP. При продолжении звонка принимается TLS-сертификат на это имя.',
   ],
   'trunk.srtp': ['Ob Gespräche über diesen Trunk verschlüsselt werden.', 'Шифруется ли звук в этом транке.'],
   'trunk.numbers': ['In diesem Format erhält der Anbieter die Nummern ausgehender Anrufe.', 'В этом формате провайдер получает номера при исходящих звонках.'],

@@ -24,7 +24,7 @@ pub(crate) const CODECS: [&str; 5] = ["pcmu", "pcma", "g722", "opus", "g729"];
 const ORIGINAL_CODEC_COUNT: usize = 2;
 /// The YAML fields of a trunk that apply only to outbound calls and are therefore rejected if the
 /// trunk has no `hosts`.
-const OUTBOUND_FIELDS: [&str; 9] = [
+const OUTBOUND_FIELDS: [&str; 8] = [
     "prefixes",
     "priority",
     "weight",
@@ -32,7 +32,6 @@ const OUTBOUND_FIELDS: [&str; 9] = [
     "login",
     "registration",
     "diversion",
-    "domain",
     "numbers",
 ];
 

@@ -91,7 +91,6 @@ emergency: "1?1 2"
         r#"
 centre.yaml:1: Trunk nothing: addresses: required field is missing (allowed: an IP address or a CIDR block, such as 192.0.2.7, 192.0.2.0/24 or 2001:db8::/32; or set hosts for an outbound-only trunk)
 centre.yaml:7: Trunk inward: prefixes: the field has no effect because the trunk has no hosts for outbound calls (allowed: only with hosts)
-centre.yaml:8: Trunk inward: domain: the field has no effect because the trunk has no hosts for outbound calls (allowed: only with hosts)
 centre.yaml:13: Trunk wrong: hosts[0].host: "sip:x" is not a valid host (allowed: an IP address or a host name, such as 192.0.2.7, 2001:db8::7 or sip.example.net)
 centre.yaml:13: Trunk wrong: hosts[0].port: "0" is out of range (allowed: 1 to 65535)
 centre.yaml:13: Trunk wrong: hosts[0].transport: unknown value "sctp" (allowed: udp, tcp, tls)
