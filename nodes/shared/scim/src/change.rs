@@ -51,6 +51,17 @@ impl<'a> Change<'a> {
         self.plan
     }
 
+    /// Runs a further step, which writes other documents and sees those written so far as stored.
+    pub(crate) fn then<T>(&mut self, step: impl FnOnce(&mut Change<'_>) -> Result<T>) -> Result<T> {
+        let mut next = Change::new(self.after(), self.now_ms, self.random);
+        let result = step(&mut next)?;
+        let Change { store, plan, .. } = next;
+        self.store = store;
+        self.plan.upserts.extend(plan.upserts);
+        self.plan.removals.extend(plan.removals);
+        Ok(result)
+    }
+
     /// Writes a document, unless it is unchanged.
     pub(crate) fn put(&mut self, document: &Document) {
         let stored = config::key(document).and_then(|key| self.store.get(&key));

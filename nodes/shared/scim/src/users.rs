@@ -2,6 +2,9 @@
 //!
 //! A request changes only the display name, the login name, the e-mail address and the status. The
 //! queues, skills and phones that a manager has set are never touched.
+//!
+//! Providers match users by `userName`, which they may give to another person. A deactivated agent is
+//! therefore never linked, and never passes to another `externalId`.
 
 use api_types::v1::{Agent, Document, ScimRecord, StartState, UserRole, document::Kind};
 use config::ScimKey;
@@ -25,17 +28,18 @@ pub(crate) fn create(change: &mut Change<'_>, operations: &[Operation]) -> Resul
         Some(agent) if config::scim_record(agent).is_some() => {
             return Err(name_in_use(&USER, user_name));
         }
-        Some(agent) => agent.clone(),
-        None => {
-            let local_part = user_name.split('@').next().unwrap_or_default().to_owned();
-            let person = full_name(&attributes).or_else(|| display_name(&attributes));
-            let name = change.new_name("Agent", &person.unwrap_or(local_part))?;
-            let agent = Agent { name, start: StartState::LoggedOut.into(), ..Agent::default() };
-            change.document(String::new(), Kind::Agent(agent))
+        Some(agent) if config::is_deactivated(agent) => {
+            return Err(ScimError::uniqueness(format!(
+                "the userName belongs to the deactivated user {}; in Cordboard, an admin must \
+                 reactivate that user if this is the same person, or else remove their login name \
+                 and SSO name",
+                name_of(agent)
+            )));
         }
+        Some(agent) => agent.clone(),
+        None => new_user(change, &attributes, None)?,
     };
-    // Only an explicit `active: true` reactivates an existing agent.
-    attributes.entry("active").or_insert((!config::is_deactivated(&stored)).into());
+    attributes.entry("active").or_insert(true.into());
     save(change, &stored, attributes)
 }
 
@@ -53,7 +57,47 @@ pub(crate) fn update(
     if !had_active && !operations.iter().any(|operation| operation.changes("active")) {
         attributes.remove("active");
     }
+
+    let external_id = attributes.get("externalId").and_then(Value::as_str);
+    let is_new_id = external_id.is_some_and(|id| id != record_of(stored).external_id);
+    if is_new_id && config::is_deactivated(stored) {
+        return replace_leaver(change, stored, attributes);
+    }
     save(change, stored, attributes)
+}
+
+/// Deletes a deactivated user, and gives their SCIM resource to a new agent who inherits nothing.
+fn replace_leaver(
+    change: &mut Change<'_>,
+    leaver: &Document,
+    mut attributes: Map<String, Value>,
+) -> Result<Document> {
+    let ScimRecord { id, created_at_ms, .. } = record_of(leaver).clone();
+    let record = ScimRecord { id, created_at_ms, ..ScimRecord::default() };
+    attributes.entry("active").or_insert(false.into());
+
+    delete(change, leaver)?;
+    change.then(|change| {
+        let newcomer = new_user(change, &attributes, Some(record))?;
+        save(change, &newcomer, attributes)
+    })
+}
+
+/// Returns the document of a new agent, who is named after the person.
+fn new_user(
+    change: &Change<'_>,
+    attributes: &Map<String, Value>,
+    record: Option<ScimRecord>,
+) -> Result<Document> {
+    let local_part = unique_name(&USER, attributes)?.split('@').next().unwrap_or_default();
+    let person = full_name(attributes).or_else(|| display_name(attributes));
+    let agent = Agent {
+        name: change.new_name("Agent", person.as_deref().unwrap_or(local_part))?,
+        start: StartState::LoggedOut.into(),
+        scim: record.map(Box::new),
+        ..Agent::default()
+    };
+    Ok(change.document(String::new(), Kind::Agent(agent)))
 }
 
 /// Deactivates a user and forgets their SCIM resource. The Agent document stays, so that their
@@ -108,6 +152,12 @@ fn save(
     let is_email_changed = email != primary_email(&old_attributes);
     if let Some(active) = attributes.get("active").and_then(Value::as_bool) {
         agent.deactivated = !active;
+    }
+    // The person who returns may not be the one who knows the password. The node locks the login
+    // password, which is stored outside the document.
+    if old.deactivated && !agent.deactivated {
+        agent.ha1_md5.clear();
+        agent.ha1_sha256.clear();
     }
     if config::is_protected_from_scim(context.store, context.tenant, old) {
         let is_linked = !old_name.is_empty();

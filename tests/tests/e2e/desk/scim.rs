@@ -2,7 +2,7 @@
 
 mod provisioning_cost;
 
-use std::{net::SocketAddr, process::Command, sync::Arc};
+use std::{fs, net::SocketAddr, process::Command, sync::Arc};
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ use tests::{
         test_caller::TestCaller,
     },
     port_reservation::ReservedPortRange,
-    processes::dev_cluster::{DevCluster, DevClusterOptions},
+    processes::dev_cluster::{DevCluster, DevClusterOptions, binary},
 };
 
 /// An identity provider's connection to one tenant.
@@ -160,5 +160,47 @@ fn deleted_user_finishes_the_call_and_provisioning_outlasts_a_failover() -> anyh
     for text in ["token:okta", "linked Agent tom", "joined, team support", "deleted Agent tom"] {
         ensure!(audit.contains(text), "the audit log lacks {text}: {audit}");
     }
+    Ok(())
+}
+
+#[test]
+fn reactivation_revives_no_password() -> anyhow::Result<()> {
+    let config = "
+--- { kind: Agent, name: tom, password: tom-secret }
+--- { kind: Agent, name: una }
+";
+    let mut cluster = DevCluster::start(DevClusterOptions::one_node(config))?;
+    let client = ScimClient::connect(&mut cluster, "main")?;
+    let log_in = |name: &str| {
+        let login = json!({ "name": name, "password": format!("{name}-secret") });
+        let (head, _) = http_client::post(client.desk, "/api/Desk/LogIn", "", &login.to_string())?;
+        anyhow::Ok(head.split(' ').nth(1).unwrap_or_default().to_owned())
+    };
+    let set_login_password = || {
+        let file = cluster.dir().join("password");
+        fs::write(&file, "una-secret")?;
+        let mut command = Command::new(binary("cordctl")?);
+        command.arg("--dev").arg(cluster.dir()).args(["agent", "set-password", "una"]);
+        let output = command.stdin(fs::File::open(file)?).output()?;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
+    };
+    set_login_password()?;
+
+    for name in ["tom", "una"] {
+        let user = client.create("/Users", &json!({ "userName": name }))?;
+        ensure!(log_in(name)? == "200", "{name}");
+        for active in [false, true] {
+            let resource = json!({ "userName": name, "active": active });
+            client.request(&format!("PUT /Users/{user}"), &resource)?;
+        }
+        // An old file does not bring the password back either.
+        cluster.apply(config)?;
+        cluster.query_until(&["agent", "show", name], |it| it["deactivated"] != true)?;
+        ensure!(log_in(name)? == "401", "{name}");
+    }
+
+    set_login_password()?;
+    ensure!(log_in("una")? == "200");
     Ok(())
 }

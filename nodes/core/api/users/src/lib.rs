@@ -36,7 +36,7 @@ pub fn add_services(
     routes.add_service(LiveServer::new(desk.live_service()));
     routes.add_service(desk.clone());
 
-    routes.add_service(ScimServer::new(ScimService::new(manager.clone())));
+    routes.add_service(ScimServer::new(ScimService::new(manager.clone(), authenticator.clone())));
     let users = UsersService::new(manager.clone(), desk, authenticator.clone());
     routes.add_service(UsersServer::new(users));
 

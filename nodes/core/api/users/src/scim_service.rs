@@ -1,9 +1,12 @@
 //! The `Scim` gRPC service, which answers an identity provider's requests on the directory's leader.
 //! The `scim` crate implements the protocol.
 
+mod user_checks;
+
 use std::sync::Arc;
 
 use api_types::TenantName;
+use auth::Authenticator;
 use cluster_version::Feature;
 use config::{ConfigChangePlan, DocumentStore};
 use node::{
@@ -24,13 +27,18 @@ use proto::v1::{ScimRequest, ScimResponse, scim_client::ScimClient, scim_server}
 use tokio::sync::{Semaphore, oneshot};
 use tonic::{Request, Response, Status, transport::Channel};
 
+use self::user_checks::{CheckedUsers, UserCheck};
+
 const FEATURE: VersionedFeature = VersionedFeature("SCIM", Feature::Scim);
 /// The maximum number of reads that a node computes at once. A filter without an index reads all users.
 const CONCURRENT_READS_MAX: usize = 2;
+/// How often a change is planned at most. Each plan but the last is followed by a [`UserCheck`].
+const PLANS_MAX: usize = 16;
 
 /// The implementation of the `Scim` gRPC service.
 pub(crate) struct ScimService {
     config: ConfigManager,
+    authenticator: Authenticator,
     reads: Arc<Semaphore>,
 }
 
@@ -58,8 +66,8 @@ impl scim_server::Scim for ScimService {
 }
 
 impl ScimService {
-    pub(crate) fn new(config: ConfigManager) -> Self {
-        Self { config, reads: Arc::new(Semaphore::new(CONCURRENT_READS_MAX)) }
+    pub(crate) fn new(config: ConfigManager, authenticator: Authenticator) -> Self {
+        Self { config, authenticator, reads: Arc::new(Semaphore::new(CONCURRENT_READS_MAX)) }
     }
 
     /// Reads go to the leader too, because a client looks a user up right after it has created them.
@@ -112,6 +120,24 @@ impl ScimService {
         tenant: TenantName,
         request: ScimRequest,
     ) -> Result<ScimResponse, Status> {
+        let request = Arc::new(request);
+        let mut checked = CheckedUsers::default();
+        for _ in 0..PLANS_MAX {
+            match self.try_write(tenant.clone(), Arc::clone(&request), checked.clone()).await? {
+                Ok(response) => return Ok(response),
+                Err(check) => self.check_user(&tenant, check, &mut checked).await?,
+            }
+        }
+        Err(Status::unavailable("other requests keep changing the same users; try again"))
+    }
+
+    /// Plans and commits a change, or returns the check that must come first.
+    async fn try_write(
+        &self,
+        tenant: TenantName,
+        request: Arc<ScimRequest>,
+        checked: CheckedUsers,
+    ) -> Result<Result<ScimResponse, UserCheck>, Status> {
         let mut random = [0; 16];
         getrandom::fill(&mut random)
             .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
@@ -126,7 +152,11 @@ impl ScimService {
         let plan = move |current: &CurrentConfig| {
             let random = u128::from_be_bytes(random);
             let (response, plan) = respond(&current.documents, tenant.as_ref(), &request, random);
-            drop(sender.send(response));
+            if let Some(check) = checked.missing_check(&current.documents, &plan) {
+                drop(sender.send(Err(check)));
+                return Ok(ConfigChangePlan::default());
+            }
+            drop(sender.send(Ok(response)));
             Ok(plan)
         };
         let reply = Box::pin(self.config.change_as_leader(options, plan)).await?;

@@ -234,3 +234,66 @@ fn rollback_keeps_a_team_that_a_group_has_filled() {
     server.commit(config::plan_rollback(&server.store, &then, 1));
     assert_eq!(server.written, 0);
 }
+
+#[test]
+fn reactivated_user_keeps_their_settings_but_not_their_password() {
+    let mut server = Server::new(CENTRE);
+    server.apply("{kind: Agent, name: tom, team: south, password: a-secret}");
+    let profile = json!({ "userName": "tom", "externalId": "00u1" });
+    let tom = format!("/Users/{}", id_of(&server.succeed("POST /Users", &profile)));
+    server.patch(&tom, &[replace("active", true)]);
+    assert!(!server.agent("tom").ha1_md5.is_empty());
+
+    server.patch(&tom, &[replace("active", false)]);
+    server.patch(&tom, &[replace("active", true)]);
+    let agent = server.agent("tom");
+    assert!(!agent.deactivated && agent.team == "south");
+    assert!(agent.ha1_md5.is_empty() && agent.ha1_sha256.is_empty());
+}
+
+#[test]
+fn deactivated_user_with_another_external_id_is_a_new_agent() {
+    let address = "jsmith@example.com";
+    let profile = |name: &str, id: &str| json!({ "userName": address, "displayName": name, "externalId": id, "active": true });
+    let change = |path: &str, value: Value| ("PATCH", patch_body(&replace(path, value)));
+    let in_one_request = vec![("PUT", profile("John Smith", "00uNEW"))];
+    let in_steps = vec![
+        ("PUT", json!({ "userName": address, "displayName": "John Smith" })),
+        change("externalId", json!("00uNEW")),
+        change("active", json!(true)),
+    ];
+
+    for requests in [in_one_request, in_steps] {
+        let mut server = Server::new(CENTRE);
+        let id = id_of(&server.succeed("POST /Users", &profile("Jane Smith", "00uOLD")));
+        let leads = server.group("Team Leads", &[&id]);
+        server.patch(&format!("/Users/{id}"), &[replace("active", false)]);
+        for (method, body) in requests {
+            assert_eq!(server.succeed(&format!("{method} /Users/{id}"), &body)["id"], id);
+        }
+
+        let (leaver, newcomer) = (server.agent("jane-smith"), server.agent("john-smith"));
+        assert!(leaver.deactivated && leaver.login_name.is_empty());
+        assert!(!newcomer.deactivated && newcomer.login_name == address && newcomer.role == 0);
+        assert_eq!(server.get(&format!("/Users/{id}"))["externalId"], "00uNEW");
+        assert_eq!(server.get("/Users")["totalResults"], 1);
+        assert_eq!(server.get(&format!("/Groups/{leads}"))["members"], json!([]));
+    }
+}
+
+#[test]
+fn user_who_was_deactivated_by_hand_is_not_linked() {
+    for field in ["login_name", "sso_name"] {
+        let mut server = Server::new(&format!(
+            "{{kind: Agent, name: jane, {field}: js@example.com, deactivated: true}}"
+        ));
+        for active in [true, false] {
+            let profile = json!({ "userName": "js@example.com", "active": active });
+            assert_eq!(server.fail("POST /Users", &profile), "409 uniqueness");
+        }
+
+        server.apply("{kind: Agent, name: jane, deactivated: true}");
+        server.user("js@example.com");
+        assert_eq!(server.audit_outcome, "done: created Agent js");
+    }
+}
