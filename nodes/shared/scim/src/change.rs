@@ -1,6 +1,6 @@
 //! Collects the documents that one request writes, and describes them for the audit log.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::v1::{Agent, Document, ScimRecord, UserRole, document::Kind};
 use config::{ConfigChangePlan, ConfigKey, DocumentKind, DocumentStore, limits::TITLE_CHARS_MAX};
@@ -29,16 +29,23 @@ pub(crate) struct Change<'a> {
     plan: ConfigChangePlan,
     pub(crate) now_ms: u64,
     random: u128,
+    former_agents: &'a BTreeSet<String>,
 }
 
 impl<'a> Change<'a> {
-    pub(crate) fn new(before: Context<'a>, now_ms: u64, random: u128) -> Self {
+    pub(crate) fn new(
+        before: Context<'a>,
+        now_ms: u64,
+        random: u128,
+        former_agents: &'a BTreeSet<String>,
+    ) -> Self {
         Self {
             before,
             store: before.store.clone(),
             plan: ConfigChangePlan::default(),
             now_ms,
             random,
+            former_agents,
         }
     }
 
@@ -53,7 +60,7 @@ impl<'a> Change<'a> {
 
     /// Runs a further step, which writes other documents and sees those written so far as stored.
     pub(crate) fn then<T>(&mut self, step: impl FnOnce(&mut Change<'_>) -> Result<T>) -> Result<T> {
-        let mut next = Change::new(self.after(), self.now_ms, self.random);
+        let mut next = Change::new(self.after(), self.now_ms, self.random, self.former_agents);
         let result = step(&mut next)?;
         let Change { store, plan, .. } = next;
         self.store = store;
@@ -105,12 +112,13 @@ impl<'a> Change<'a> {
         let random =
             (0..5).map(|part| format!("{stem}-{:06x}", (self.random >> (24 * part)) & 0xff_ffff));
         let is_free = |name: &String| {
-            // An agent's name is also a login and a destination, and must not hide another one.
+            // An agent's name is also a login, a destination and the key of their history.
             let is_destination = |kind: &&str| store.find(kind, tenant, name).is_some();
-            let hides_another = kind_name == "Agent"
+            let is_used = kind_name == "Agent"
                 && (store.login_owner(tenant, name).is_some()
+                    || self.former_agents.contains(name)
                     || DESTINATION_KINDS.iter().any(is_destination));
-            !hides_another && store.get(&ConfigKey::new(kind, tenant, name.clone())).is_none()
+            !is_used && store.get(&ConfigKey::new(kind, tenant, name.clone())).is_none()
         };
         let mut names = [stem.clone()].into_iter().chain(numbered).chain(random);
         names.find(is_free).ok_or_else(|| ScimError::new(503, "", "no name was free; try again"))

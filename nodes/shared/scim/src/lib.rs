@@ -21,6 +21,8 @@ mod search;
 mod tests;
 mod users;
 
+use std::collections::BTreeSet;
+
 use api_types::v1::{Document, ScimAccess, ScimRequest, ScimResponse};
 use config::{ConfigChangePlan, DocumentStore};
 use serde_json::{Map, Value};
@@ -44,6 +46,8 @@ pub struct Environment<'a> {
     pub now_ms: u64,
     /// Random bits for the `id` of a new resource.
     pub random: u128,
+    /// Names of deleted agents. History is stored by name, so a new agent must not get one of them.
+    pub former_agents: &'a BTreeSet<String>,
 }
 
 /// Returns whether a request cannot change anything.
@@ -59,9 +63,9 @@ pub fn respond(
     environment: Environment<'_>,
     request: &ScimRequest,
 ) -> (ScimResponse, ConfigChangePlan) {
-    let Environment { store, tenant, now_ms, random } = environment;
+    let Environment { store, tenant, now_ms, random, former_agents } = environment;
     let context = Context { store, tenant, base_url: &request.base_url };
-    let mut change = Change::new(context, now_ms, random);
+    let mut change = Change::new(context, now_ms, random, former_agents);
     match route(&mut change, request) {
         Ok(response) if is_read(request) => (response, ConfigChangePlan::default()),
         Ok(response) => {

@@ -5,7 +5,7 @@ mod identity_providers;
 mod protocol;
 mod random_requests;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::v1::{Agent, DocumentError, ScimRequest, SourceFile, document::Kind};
 use cluster_version::LATEST_VERSION;
@@ -23,6 +23,7 @@ struct Server {
     tenant: &'static str,
     now_ms: u64,
     random: fastrand::Rng,
+    former_agents: BTreeSet<String>,
     /// The number of documents that the last request wrote or deleted.
     written: usize,
     audit_outcome: String,
@@ -35,6 +36,7 @@ impl Server {
             tenant: "",
             now_ms: 1_800_000_000_000,
             random: fastrand::Rng::with_seed(7),
+            former_agents: BTreeSet::new(),
             written: 0,
             audit_outcome: String::new(),
         };
@@ -73,7 +75,13 @@ impl Server {
         };
         self.now_ms += 1;
         let (now_ms, random) = (self.now_ms, self.random.u128(..));
-        let environment = Environment { store: &self.store, tenant: self.tenant, now_ms, random };
+        let environment = Environment {
+            store: &self.store,
+            tenant: self.tenant,
+            now_ms,
+            random,
+            former_agents: &self.former_agents,
+        };
         let (response, plan) = respond(environment, &request);
         self.commit(Ok(plan));
         self.audit_outcome = response.audit_outcome;

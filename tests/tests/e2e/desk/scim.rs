@@ -204,3 +204,17 @@ fn reactivation_revives_no_password() -> anyhow::Result<()> {
     ensure!(log_in("una")? == "200");
     Ok(())
 }
+
+#[test]
+fn namesake_of_a_deleted_agent_gets_another_name() -> anyhow::Result<()> {
+    let mut cluster = DevCluster::start(DevClusterOptions::one_node("{kind: Agent, name: tom}"))?;
+    let client = ScimClient::connect(&mut cluster, "main")?;
+
+    for (deleted, created) in [("tom", "tom-2"), ("tom-2", "tom-3")] {
+        cluster.query(&["delete", "agent", deleted])?;
+        client.create("/Users", &json!({ "userName": "tom@example.com" }))?;
+        let agents = cluster.query(&["get", "agents"])?.to_string();
+        ensure!(agents.contains(&format!("\"{created}\"")), "{agents}");
+    }
+    Ok(())
+}

@@ -3,7 +3,7 @@
 
 mod user_checks;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::TenantName;
 use auth::Authenticator;
@@ -108,7 +108,7 @@ impl ScimService {
         let store = store
             .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
         let work = tokio::task::spawn_blocking(move || {
-            let (response, _) = respond(&store, tenant.as_ref(), &request, 0);
+            let (response, _) = respond(&store, tenant.as_ref(), &request, 0, &BTreeSet::new());
             drop(permit);
             response
         });
@@ -120,10 +120,19 @@ impl ScimService {
         tenant: TenantName,
         request: ScimRequest,
     ) -> Result<ScimResponse, Status> {
+        // Every plan gets the same random bits, so that it chooses the name that has been checked.
+        let mut random = [0; 16];
+        getrandom::fill(&mut random)
+            .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
+        let random = u128::from_be_bytes(random);
+
         let request = Arc::new(request);
         let mut checked = CheckedUsers::default();
         for _ in 0..PLANS_MAX {
-            match self.try_write(tenant.clone(), Arc::clone(&request), checked.clone()).await? {
+            match self
+                .try_write(tenant.clone(), Arc::clone(&request), random, checked.clone())
+                .await?
+            {
                 Ok(response) => return Ok(response),
                 Err(check) => self.check_user(&tenant, check, &mut checked).await?,
             }
@@ -136,11 +145,9 @@ impl ScimService {
         &self,
         tenant: TenantName,
         request: Arc<ScimRequest>,
+        random: u128,
         checked: CheckedUsers,
     ) -> Result<Result<ScimResponse, UserCheck>, Status> {
-        let mut random = [0; 16];
-        getrandom::fill(&mut random)
-            .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
         let options = ConfigChangeOptions {
             by: request.by.clone(),
             editor: ConfigEditPermissions::of_identity_provider(tenant.as_ref()),
@@ -150,8 +157,13 @@ impl ScimService {
 
         let (sender, response) = oneshot::channel();
         let plan = move |current: &CurrentConfig| {
-            let random = u128::from_be_bytes(random);
-            let (response, plan) = respond(&current.documents, tenant.as_ref(), &request, random);
+            let (response, plan) = respond(
+                &current.documents,
+                tenant.as_ref(),
+                &request,
+                random,
+                &checked.former_agents,
+            );
             if let Some(check) = checked.missing_check(&current.documents, &plan) {
                 drop(sender.send(Err(check)));
                 return Ok(ConfigChangePlan::default());
@@ -172,6 +184,7 @@ fn respond(
     tenant: TenantName<&str>,
     request: &ScimRequest,
     random: u128,
+    former_agents: &BTreeSet<String>,
 ) -> (ScimResponse, ConfigChangePlan) {
     // A client with a certificate can name any tenant.
     if !tenant.is_default() && store.find("Tenant", "", tenant.display_name()).is_none() {
@@ -179,7 +192,13 @@ fn respond(
         return (response, ConfigChangePlan::default());
     }
     scim::respond(
-        scim::Environment { store, tenant: tenant.wire_name(), now_ms: now_ms(), random },
+        scim::Environment {
+            store,
+            tenant: tenant.wire_name(),
+            now_ms: now_ms(),
+            random,
+            former_agents,
+        },
         request,
     )
 }

@@ -297,3 +297,11 @@ fn user_who_was_deactivated_by_hand_is_not_linked() {
         assert_eq!(server.audit_outcome, "done: created Agent js");
     }
 }
+
+#[test]
+fn new_agent_does_not_get_the_name_of_a_deleted_one() {
+    let mut server = Server::new(CENTRE);
+    server.former_agents.extend(["anna", "anna-2"].map(str::to_owned));
+    server.user("anna@example.com");
+    assert_eq!(server.audit_outcome, "done: created Agent anna-3");
+}

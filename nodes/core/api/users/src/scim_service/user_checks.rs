@@ -1,14 +1,21 @@
 //! Keeps a user whom SCIM lets in from inheriting what another person has left outside the
 //! configuration documents.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
-use api_types::TenantName;
+use api_types::{
+    TenantName,
+    worker_tasks::{WorkerTask as _, history},
+};
 use config::{ConfigChangePlan, DocumentStore};
-use proto::v1::{Document, PasswordStatus, SetLoginPassword, directory_entry, document::Kind};
+use node::{directory::Directory, monotonic_clock::now_ms};
+use proto::v1::{
+    ChannelFilter, ContactSearchQuery, Document, HistoryQueryTask, PasswordStatus,
+    SearchContactsRequest, SetLoginPassword, directory_entry, document::Kind,
+};
 use tonic::Status;
 
-use super::ScimService;
+use super::{ScimService, unexpected_failure};
 
 /// The hash that locks a login password in the directory. Unlike a removal, it also keeps a SIP
 /// password from logging in after an old file or a rollback has restored it.
@@ -18,12 +25,16 @@ const LOCKED_HASH: &str = "!";
 pub(super) enum UserCheck {
     /// The change reactivates the agent, whose password must not log in again.
     LockPassword(String),
+    /// The change creates the agent, whose name must not have a deleted agent's history.
+    NameIsNew(String),
 }
 
 /// The agents for whom one request has done its checks.
 #[derive(Clone, Default)]
 pub(super) struct CheckedUsers {
     passed: BTreeSet<String>,
+    /// The names that deleted agents are known to have had.
+    pub(super) former_agents: BTreeSet<String>,
 }
 
 impl CheckedUsers {
@@ -40,7 +51,8 @@ impl CheckedUsers {
                 Some(old) if config::is_deactivated(old) && !agent.deactivated => {
                     Some(UserCheck::LockPassword(agent.name.clone()))
                 }
-                _ => None,
+                Some(_) => None,
+                None => Some(UserCheck::NameIsNew(agent.name.clone())),
             }
         };
         plan.upserts.iter().find_map(check_of)
@@ -59,6 +71,15 @@ impl ScimService {
                 self.lock_password(tenant, &agent).await?;
                 checked.passed.insert(agent);
             }
+            UserCheck::NameIsNew(agent) => {
+                let (deleted, is_complete) = self.deleted_agents(tenant).await?;
+                checked.former_agents.extend(deleted);
+                let is_former = checked.former_agents.contains(&agent)
+                    || !is_complete && self.has_contacts(tenant, &agent).await?;
+                let names =
+                    if is_former { &mut checked.former_agents } else { &mut checked.passed };
+                names.insert(agent);
+            }
         }
         Ok(())
     }
@@ -74,5 +95,49 @@ impl ScimService {
             ..SetLoginPassword::default()
         };
         self.config.querier.commit(directory_entry::Kind::SetLoginPassword(lock)).await
+    }
+
+    /// Returns the names of the deleted agents in the configuration history, and whether that
+    /// history still begins with the cluster's first version.
+    async fn deleted_agents(&self, tenant: &TenantName) -> Result<(Vec<String>, bool), Status> {
+        let read = |directory: &Directory| {
+            (directory.config_history().clone(), Arc::clone(directory.document_store()))
+        };
+        let read = self.config.querier.shards.queries().read_directory_as_leader(read).await;
+        let (versions, current) =
+            read.map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
+
+        let tenant = tenant.wire_name().to_owned();
+        let search = tokio::task::spawn_blocking(move || {
+            let deleted = versions.deleted_documents(&current).into_iter();
+            let agents =
+                deleted.filter(|(key, it)| key.kind.name == "Agent" && it.tenant == tenant);
+            let names: Vec<String> = agents.map(|(key, _)| key.name.clone()).collect();
+            let is_complete = versions.list().next_back().is_none_or(|oldest| oldest.number <= 1);
+            (names, is_complete)
+        });
+        search.await.map_err(|_| unexpected_failure())
+    }
+
+    /// Returns whether the history database has a call or a conversation of an agent with this name.
+    async fn has_contacts(&self, tenant: &TenantName, agent: &str) -> Result<bool, Status> {
+        if !self.config.dispatcher.has_database() {
+            return Ok(false);
+        }
+        let filter = SearchContactsRequest { agent: agent.to_owned(), ..Default::default() };
+        let query = ContactSearchQuery { filter: Some(filter), ..Default::default() };
+        let search = history::Search(query).with_context(HistoryQueryTask {
+            tenant: tenant.display_name().to_owned(),
+            now_ms: now_ms(),
+            page_size: 1,
+            channel: ChannelFilter::All.into(),
+            ..HistoryQueryTask::default()
+        });
+        let (found, _) = self.config.dispatcher.run(search).await.map_err(|error| {
+            Status::unavailable(format!(
+                "cannot check that no deleted user had the new user's name: {error}"
+            ))
+        })?;
+        Ok(!found.contacts.is_empty())
     }
 }
