@@ -54,13 +54,15 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
     if (failedAtMs) reloadContext();
   }, [failedAtMs, reloadContext]);
 
-  // The screen pop URL can contain call variables. A reload keeps the old context on the card meanwhile.
-  const variables = call.kept.join('\n');
-  const loadedVariables = useRef(variables);
+  // The screen pop URL can contain call variables, and a dialled customer's history opens when they answer.
+  // A reload keeps the old context on the card meanwhile.
+  const awaitsAnswer = ['calling', 'moving'].includes(call.state);
+  const contextInputs = [awaitsAnswer, ...call.kept].join('\n');
+  const loadedInputs = useRef(contextInputs);
   useEffect(() => {
-    if (loadedVariables.current !== variables) reloadContext();
-    loadedVariables.current = variables;
-  }, [variables, reloadContext]);
+    if (loadedInputs.current !== contextInputs) reloadContext();
+    loadedInputs.current = contextInputs;
+  }, [contextInputs, reloadContext]);
 
   // Browsers open a window only in response to a user action. Nodes accept only web URLs as screen pops.
   function openScreenPop(): void {
@@ -132,7 +134,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
       <ColleagueNotes call={call} />
       {details.length > 0 && <dl class="details">{details.map(([label, value], index) => <Fragment key={index}><dt>{label}</dt><dd>{value}</dd></Fragment>)}</dl>}
       {context.data && <CallContext card={context.data} />}
-      {hasCustomer && textQueues(session).length > 0 && <CallerConversations call={call.call} />}
+      {hasCustomer && textQueues(session).length > 0 && <CallerConversations key={String(awaitsAnswer)} call={call.call} />}
     </section>
   );
 }

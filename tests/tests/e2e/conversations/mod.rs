@@ -2,6 +2,7 @@
 
 mod access_control;
 mod api_inbox;
+mod customer_history;
 mod email_inbox;
 mod failures;
 mod message_storage;

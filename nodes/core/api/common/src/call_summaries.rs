@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use proto::v1::{CallInfo, Record, ScriptAnswer, record::Kind};
+use proto::v1::{CallDetail, CallInfo, Record, ScriptAnswer, record::Kind};
 
 /// Returns the disposition and the note that result from a call's records. With an `author`, only
 /// that agent's records count.
@@ -42,6 +42,22 @@ pub fn latest_answers(records: &[Record]) -> Vec<ScriptAnswer> {
 pub fn values_of(answers: &[ScriptAnswer]) -> HashMap<String, String> {
     let given = answers.iter().filter(|answer| !answer.value.is_empty());
     given.map(|answer| (answer.field.clone(), answer.value.clone())).collect()
+}
+
+/// Returns whether a call shows its agents the customer's history. A user can dial any number or
+/// request a callback to it, so such a call does that only once the customer has answered.
+pub fn opens_customer_history(call: &CallDetail) -> bool {
+    let Some(info) = &call.info else { return false };
+    match (info.direction.as_str(), info.state.as_str()) {
+        (_, "ended") => call.record.as_ref().is_some_and(|record| record.answered_ms > 0),
+        // A callback counts as an inbound call.
+        ("inbound", "waiting" | "asking") => !call.callback,
+        ("inbound", "calling") | (_, "leaving") => false,
+        ("inbound", _) => true,
+        // Only a campaign's call has a queue while it is previewed or dialled.
+        (_, "calling" | "moving") => !info.queue.is_empty(),
+        _ => true,
+    }
 }
 
 /// Returns the phone number of a call's customer. An internal or anonymous call has none.

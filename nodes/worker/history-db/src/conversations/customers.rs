@@ -42,7 +42,7 @@ impl CustomerKey {
         let conversation = stored.conversation.clone().unwrap_or_default();
         let customer = conversation.customer.unwrap_or_default();
         let mut keys = Vec::new();
-        if customer.verified || stored.inbox_type() != InboxType::Email {
+        if customer.verified || stored.inbox_type() == InboxType::Chat {
             keys.push(Self::Sender { inbox: conversation.inbox, address: customer.address });
         }
         if customer.verified {
@@ -58,7 +58,7 @@ impl CustomerKey {
     pub(super) fn is_verified_in(&self, stored: &JournalConversation) -> bool {
         let customer = stored.conversation.as_ref().and_then(|it| it.customer.as_ref());
         customer.is_some_and(|customer| customer.verified)
-            || matches!(self, Self::Sender { .. }) && stored.inbox_type() != InboxType::Email
+            || matches!(self, Self::Sender { .. }) && stored.inbox_type() == InboxType::Chat
     }
 
     /// Returns the indexed column and its value.

@@ -117,8 +117,7 @@ fn normalise_customer(customer: &mut Customer, inbox_type: InboxType) {
             }
             *verified = true;
         }
-        InboxType::Api => *verified = true,
-        InboxType::Chat | InboxType::Unspecified => {}
+        InboxType::Api | InboxType::Chat | InboxType::Unspecified => {}
     }
     *email = email_key(email);
     for text in [address, name, phone, external_id] {

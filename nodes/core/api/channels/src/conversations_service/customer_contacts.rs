@@ -11,7 +11,10 @@ use node::{
     acd_proto_conversion::{id_from_hex, id_to_hex},
     rbac,
 };
-use node_api::{access_control::TenantAccessLevel, call_summaries::customer_number};
+use node_api::{
+    access_control::TenantAccessLevel,
+    call_summaries::{customer_number, opens_customer_history},
+};
 use node_api_history::history_service::query_planning::QueryPlanner;
 use proto::v1::{
     CallDetail, ContactRecord, Conversation, ConversationSearch, CustomerAddresses,
@@ -51,7 +54,8 @@ impl ConversationsService {
                 let call = self.call(client, id_to_hex(id)).await?;
                 client.access.require_call(&call)?;
                 let Some(phone) = phone_of(client, &call) else { return Ok(Vec::new()) };
-                (CustomerKey::Phone(phone.clone()), phone, call.hands.contains(&client.name))
+                let is_served = call.hands.contains(&client.name) && opens_customer_history(&call);
+                (CustomerKey::Phone(phone.clone()), phone, is_served)
             }
             _ => return Err(Status::invalid_argument("set either conversation_id or call_id")),
         };
@@ -90,7 +94,10 @@ impl ConversationsService {
         let in_wrap_up = agent.disposition_calls.last().filter(|_| agent.state == "wrap-up");
         for id in in_wrap_up.into_iter().chain(&agent.calls) {
             match self.call(client, id.clone()).await {
-                Ok(call) => keys.extend(phone_of(client, &call).map(CustomerKey::Phone)),
+                Ok(call) if opens_customer_history(&call) => {
+                    keys.extend(phone_of(client, &call).map(CustomerKey::Phone));
+                }
+                Ok(_) => {}
                 Err(status) if status.code() == Code::NotFound => {}
                 Err(status) => return Err(status),
             }

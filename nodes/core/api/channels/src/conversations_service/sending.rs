@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use api_types::sms::{count_segments, normalise_number};
 use node::idempotent_attempt::repeatable;
-use node_api::grpc_errors::not_found_status;
+use node_api::{access_control::TenantAccessLevel, grpc_errors::not_found_status};
 use node_tasks::conversation_hub::ConversationTenant;
 use proto::v1::{
     ConversationAttachment, ConversationMessage, ConversationMessageKind, Customer, EmailDetails,
@@ -63,7 +63,9 @@ impl ConversationsService {
         };
         // Two messengers can give different people the same `from`, so it is no ID across inboxes.
         let external_id = String::new();
-        let customer = Customer { address: from, name, email, phone, external_id, verified: true };
+        // A supervisor of teams could type any customer's addresses, and then take the conversation.
+        let verified = client.user.is_none() || matches!(client.access, TenantAccessLevel::All);
+        let customer = Customer { address: from, name, email, phone, external_id, verified };
         let mut message = compose(ConversationMessageKind::Customer, id, text, attachments)?;
         if !subject.is_empty() {
             message.email = Some(EmailDetails { subject, ..EmailDetails::default() });

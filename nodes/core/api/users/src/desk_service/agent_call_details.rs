@@ -4,7 +4,7 @@
 use auth::AuthenticatedUser;
 use node_api::{
     access_control::TenantAccessLevel,
-    call_summaries::{latest_answers, latest_disposition, values_of},
+    call_summaries::{latest_answers, latest_disposition, opens_customer_history, values_of},
     tenant_scope::TenantScope,
 };
 use proto::v1::{
@@ -35,10 +35,16 @@ impl DeskService {
             Some(queue) if !queue.screen_pop.is_empty() => queue.screen_pop.as_str(),
             _ => user.tenant_settings().map_or("", |centre| centre.screen_pop.as_str()),
         };
+
+        let has_history = matches!(access, TenantAccessLevel::All) || opens_customer_history(&call);
+        let contacts = match has_history {
+            true => self.earlier_calls(tenant, &info, &user).await?,
+            false => Vec::new(),
+        };
         Ok(Response::new(CallCard {
             script: queue.map(|queue| queue.script.clone()).unwrap_or_default(),
             screen_pop: screen_pop(template, &call, &info, &user.name),
-            contacts: self.earlier_calls(tenant, &info, &user).await?,
+            contacts,
             ivr_path: ivr_path(&call.steps, &user),
         }))
     }

@@ -75,6 +75,13 @@ impl Planner<'_> {
         let latest = self.latest.get(&sender(new)).and_then(|id| self.conversations.get(id));
         let Some(latest) = latest.filter(|it| !is_full(it, kind)) else { return Ok(None) };
 
+        // A user who types a customer's `from` must not reopen that customer's conversation.
+        let [was_verified, is_verified] = [&latest.header.customer, &new.customer]
+            .map(|customer| customer.as_ref().is_some_and(|it| it.verified));
+        if new.inbox_type() == InboxType::Api && was_verified && !is_verified {
+            return Ok(None);
+        }
+
         // The state comes from records, which may lag behind a message that has reopened it.
         let has_ended =
             matches!(latest.header.state(), ConversationState::WrapUp | ConversationState::Closed);
