@@ -22,7 +22,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use sip::{DialogPeer, OutboundRegistrationParams, Transport, TransportFlow};
+use sip::{DialogPeer, DidAndAuthLookup as _, OutboundRegistrationParams, Transport, TransportFlow};
 
 use crate::{
     cluster_config::ClusterConfigView,
@@ -36,7 +36,9 @@ use trunk_health::TrunkAddressHealth;
 use trunk_registrations::TrunkRegistrations;
 
 pub(crate) use outbound_route::OutboundRoute;
-pub(crate) use route_retry::{is_called_party_cause, is_definite_rejection, should_retry};
+pub(crate) use route_retry::{
+    is_called_party_cause, is_definite_rejection, is_rejection, should_retry,
+};
 pub(crate) use trunk_call_limits::{TrunkCallSlot, TrunkLimitError};
 pub(crate) use trunk_condition::TrunkCondition;
 
@@ -167,12 +169,19 @@ impl TrunkTable {
     /// Returns the trunk routes to try for an outbound call to `number`, best first.
     ///
     /// The matching trunks, and each trunk's SIP servers, are ordered like DNS SRV records: by
-    /// priority, then at random by weight. Addresses that are down come last.
+    /// priority, then at random by weight. Addresses that are down come last. An emergency number
+    /// uses the other trunks too, after those that match.
     pub(crate) fn routes_for(&self, now_ms: u64, number: &str, rng: u64) -> Vec<OutboundRoute> {
         let mut rng = SplitMix64::new(rng);
-        let trunks = self.trunks.iter().filter(|trunk| trunk.matches_number(number));
-        let trunks =
-            order_by_priority_and_weight(trunks, &mut rng, |trunk| (trunk.priority, trunk.weight));
+        let mut in_order = |is_match: bool| {
+            let trunks = self.trunks.iter().filter(move |it| it.matches_number(number) == is_match);
+            order_by_priority_and_weight(trunks, &mut rng, |trunk| (trunk.priority, trunk.weight))
+        };
+        let mut trunks = in_order(true);
+        if self.view.as_ref().is_some_and(|view| view.is_emergency(number)) {
+            trunks.extend(in_order(false));
+        }
+
         let routes =
             trunks.into_iter().flat_map(|trunk| self.trunk_routes(trunk, number, &mut rng));
         let (mut up, down): (Vec<_>, Vec<_>) =

@@ -17,7 +17,7 @@ use sip::{
 use super::LegReconciler;
 use crate::trunks::{
     OutboundRoute, TrunkCallSlot, TrunkLimitError, TrunkMaintenanceRequest, is_called_party_cause,
-    is_definite_rejection, lock_trunks, should_retry,
+    is_definite_rejection, is_rejection, lock_trunks, should_retry,
 };
 
 /// Index of the SIP worker that sends the trunks' OPTIONS and REGISTER requests.
@@ -33,7 +33,7 @@ const AUTO_ANSWER_HEADERS: [(&str, &str); 2] = [
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DialPolicy {
     Normal,
-    /// The call ignores the trunk's limits.
+    /// The call ignores the trunk's limits, and tries the next route after any rejection.
     Emergency,
     /// The call uses only the campaigns' share of a trunk. It is retried only after a definite
     /// rejection, and only until `dial_by_ms`.
@@ -226,6 +226,7 @@ impl LegReconciler {
         } else if status != 0 && cause != LegEndCause::Ordered {
             lock_trunks(&self.config.trunks).on_call_succeeded(attempt.destination);
         }
+
         let OutboundCallAttempt { mut invite, remaining_routes, destination, rang, policy } =
             *attempt;
         if let DialPolicy::Campaign { dial_by_ms } = policy {
@@ -237,8 +238,14 @@ impl LegReconciler {
                 return false;
             }
         }
+
+        // A trunk that is healthy may still not know an emergency number.
+        let tries_next = failed || policy == DialPolicy::Emergency && is_rejection(cause, status);
         // Do not retry a leg that is being ended, or while the gateway is draining.
-        if !failed || leg.cause.is_some() || self.drain_state != super::GatewayDrainState::Serving {
+        if !tries_next
+            || leg.cause.is_some()
+            || self.drain_state != super::GatewayDrainState::Serving
+        {
             return false;
         }
         self.stop_early_media(key);

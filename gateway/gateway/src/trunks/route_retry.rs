@@ -43,6 +43,12 @@ pub(crate) fn is_definite_rejection(response: Option<u16>, ringing: bool) -> boo
     !ringing && matches!(response, Some(401 | 407 | 500 | 502 | 503))
 }
 
+/// Returns true if the call ended with a failure response, whatever its reason.
+pub(crate) fn is_rejection(cause: LegEndCause, status: u16) -> bool {
+    use LegEndCause::{Busy, Media, NoAnswer, Rejected, Unreachable};
+    status >= 400 && matches!(cause, Busy | Media | NoAnswer | Rejected | Unreachable)
+}
+
 /// Returns true if a Q.850 cause concerns the called number, so that every route would report it:
 /// the number does not exist, is busy or does not answer.
 pub(crate) fn is_called_party_cause(q850_cause: u8) -> bool {

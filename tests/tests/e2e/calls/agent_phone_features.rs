@@ -7,6 +7,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tests::{
+    condition_polling::wait_for,
     fixtures::call_fixture::{CallFixture, CallParticipant},
     phones::{
         linphone::LinphoneProcess,
@@ -117,6 +118,56 @@ fn outbound_calls_need_permission_except_emergency_numbers() -> anyhow::Result<(
         "{records}"
     );
     Ok(())
+}
+
+#[test]
+fn emergency_number_finds_a_trunk_whatever_the_prefixes() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let pbx = CallParticipant::new(&ports, 1_300, CallAnswerPolicy::Reject(404))?;
+    let carrier = CallParticipant::new(&ports, 1_500, CallAnswerPolicy::Answer)?;
+    let fixture = CallFixture::start_on(ports, "")?;
+    let is_warned = |documents: &str| {
+        let file = fixture.cluster.dir().join("emergency.yaml");
+        std::fs::write(&file, documents)?;
+        let reply = fixture.cluster.query(&["apply", "-f", &file.display().to_string()])?;
+        anyhow::Ok(reply["warnings"].to_string().contains("no trunk can dial out"))
+    };
+    ensure!(is_warned("{ kind: Centre, name: main, country: US, emergency: ['911', '112'] }")?);
+    ensure!(!is_warned(&format!(
+        "--- {{ kind: Trunk, name: pbx, priority: 1, prefixes: ['2'], hosts: [{{ host: 127.0.0.1, port: {} }}] }}
+--- {{ kind: Trunk, name: carrier, prefixes: ['+', '112'], hosts: [{{ host: 127.0.0.1, port: {} }}] }}
+--- {{ kind: Agent, name: dora, password: dora-secret }}",
+        pbx.port(),
+        carrier.port()
+    ))?);
+    let phone = &fixture.clara.phone;
+    wait_for("the gateway knows the last document", || {
+        phone.register(fixture.sip(), "dora", "dora-secret").ok()
+    })?;
+
+    let expect_call = |order: usize, number: &str| {
+        let id = carrier.wait_for_new_call(order)?.id;
+        let call = carrier.phone.wait(&id, "the call is up", |it| it.state == TestCallState::Up)?;
+        ensure!(call.local_user == number, "{call:#?}");
+        anyhow::Ok(id)
+    };
+
+    // A matching prefix comes before the priority. Without one, a rejection leads to the next trunk.
+    for (order, number) in ["112", "911"].into_iter().enumerate() {
+        let call = phone.call(fixture.sip(), number, "dora");
+        carrier.phone.hang_up(&expect_call(order, number)?);
+        fixture.clara.wait_for_hangup(&call)?;
+        ensure!(pbx.phone.calls().len() == order, "{:#?}", pbx.phone.calls());
+    }
+
+    // An agent can also consult the number, and transfer a customer to it.
+    let (_, anna_call) = fixture.connect_to_anna()?;
+    let call = fixture.call_id()?;
+    fixture.call_command(&["consult", &call, "anna", "number:911"])?;
+    carrier.phone.hang_up(&expect_call(2, "911")?);
+    fixture.cluster.query_until(&["call", "show", &call], |it| it["state"] != "consulting")?;
+    fixture.anna.phone.refer(&anna_call, &format!("sip:911@{}", fixture.sip()));
+    expect_call(3, "911").map(drop)
 }
 
 #[test]

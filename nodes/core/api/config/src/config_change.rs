@@ -35,6 +35,7 @@ use tonic::{Response, Status, transport::Channel};
 use crate::{
     config_edit_permissions::ConfigEditPermissions, config_manager::ConfigManager,
     config_precondition::ConfigPrecondition, config_validation_limiter::ConfigChangeTurn,
+    emergency_warnings::emergency_warning,
 };
 
 /// Maximum number of documents named in an audit record.
@@ -309,10 +310,11 @@ impl ConfigManager {
                 crate::config_scopes::authorize_change(scopes, &current.documents, plan)?;
             }
             let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
-            let complete = |plan: ConfigChangePlan| ConfigChangePlan {
-                etag: config::etag_after(&current.documents, &plan),
-                shortened_retention: ShortenedRetention::by_plan(&current.documents, &plan),
-                ..plan
+            let complete = |mut plan: ConfigChangePlan| {
+                plan.etag = config::etag_after(&current.documents, &plan);
+                plan.shortened_retention = ShortenedRetention::by_plan(&current.documents, &plan);
+                plan.warnings.extend(emergency_warning(&current.documents, &plan));
+                plan
             };
             Ok::<_, Status>((version, planned.map(complete)))
         };

@@ -12,6 +12,7 @@ mod config_precondition;
 pub mod config_scopes;
 mod config_validation_limiter;
 mod document_changes_service;
+mod emergency_warnings;
 mod flow_drafts_service;
 mod flows_service;
 mod inbox_warnings;
