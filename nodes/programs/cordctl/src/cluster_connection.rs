@@ -61,6 +61,8 @@ pub struct ClusterConnection {
 enum RequestTimeoutMode {
     /// The complete response must arrive within the timeout.
     Unary,
+    /// Like `Unary`, and every attempt carries the same retry key.
+    Change,
     /// The response has no time limit. Keep-alive pings detect a dead node.
     LongRunning,
     /// Only the start of the response stream must arrive within the timeout.
@@ -177,6 +179,22 @@ impl ClusterConnection {
         F: AsyncFn(&mut C, Request<Q>) -> Result<Response<R>, Status>,
     {
         self.try_nodes(what, message, RequestTimeoutMode::Unary, rpc).await
+    }
+
+    /// Like [`Self::send`], for a change whose repetition would have another effect or result. The
+    /// cluster applies it once, and answers a later attempt with the first result (ADR 0129).
+    pub async fn send_change<C, Q, R, F>(
+        &mut self,
+        what: &str,
+        message: Q,
+        rpc: F,
+    ) -> Result<R, CliError>
+    where
+        Q: Clone,
+        C: GrpcClient,
+        F: AsyncFn(&mut C, Request<Q>) -> Result<Response<R>, Status>,
+    {
+        self.try_nodes(what, message, RequestTimeoutMode::Change, rpc).await
     }
 
     /// Like [`Self::send`], for a streaming response. Only the start of the stream must arrive

@@ -9,5 +9,6 @@ mod documentation_checks;
 mod first_call_tutorial;
 mod operator_runbooks;
 pub(crate) mod release_version;
+mod repeated_changes;
 mod slow_network_link;
 mod tenant_flag;

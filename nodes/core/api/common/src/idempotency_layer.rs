@@ -25,6 +25,7 @@ use node::{
     monotonic_clock::now_ms,
     resource_limits::{self, ResourceLimit},
     shard_router::ShardRouter,
+    shard_tenants::DEFAULT_TENANT,
 };
 use proto::{
     rest_metadata::{
@@ -59,6 +60,9 @@ pub use self::stored_responses::ErasureReport;
 
 /// Metadata key with the attempt's ID, for the directory's leader if the request is forwarded to it.
 const ATTEMPT_HEADER: &str = "cordboard-idempotent-attempt";
+/// Metadata key with the random key of a client that has a certificate instead of a session, such as
+/// `cordctl`. Earlier releases ignore it, whereas they refuse such a client's `IDEMPOTENCY_KEY`.
+const RETRY_KEY_HEADER: &str = "cordboard-retry-key";
 /// How long a retry waits for a running request. It is shorter than the desk's wait for one node.
 const RUNNING_WAIT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -130,7 +134,7 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        if !request.headers().contains_key(IDEMPOTENCY_KEY) {
+        if !request.headers().contains_key(IDEMPOTENCY_KEY) && retry_key(&request).is_none() {
             return Either::Left(self.inner.call(request));
         }
         // The request must go to the instance on which `poll_ready` succeeded.
@@ -172,7 +176,17 @@ impl IdempotencyLayer {
         }
 
         let running = self.attempts.start()?;
-        let record = match Box::pin(self.claim(&key, running.id)).await? {
+        let claim = match Box::pin(self.claim(&key, running.id)).await {
+            // REST clients that have used up the keys must not lock an administrator out.
+            Err(full)
+                if full.code() == Code::ResourceExhausted && retry_key(&request).is_some() =>
+            {
+                let Ok(response) = handler(request).await;
+                return Ok(response);
+            }
+            claim => claim?,
+        };
+        let record = match claim {
             Claim::Run(record) => record,
             Claim::Replay(stored) => return Ok(as_replay(stored_responses::to_response(stored))),
             Claim::Repeat => {
@@ -217,26 +231,27 @@ impl IdempotencyLayer {
     }
 
     fn key_of(&self, request: &Request<Body>) -> Result<RequestKey, Status> {
+        if let Some(key) = retry_key(request) {
+            // The key is a secret of one request, so it also takes the place of a session's token.
+            let id = record_id(DEFAULT_TENANT, key, "");
+            let cipher = ResultCipher::new(key, &[]);
+            return Ok(RequestKey::new(id, cipher, request.uri().path().as_bytes(), false));
+        }
+
         let header =
             |name: &str| request.headers().get(name).map_or(&[][..], HeaderValue::as_bytes);
         let user = request.extensions().get::<Arc<AuthenticatedUser>>().ok_or_else(|| {
             Status::invalid_argument("an idempotency key needs a session or an API token")
         })?;
         let tenant = self.authenticator.tenant_number(user.tenant.as_ref())?;
-        let hash = Sha256::digest([header(IDEMPOTENCY_KEY), user.name.as_bytes()].join(&b'/'));
-        let half = |from: usize| hash[from..].first_chunk().copied().map_or(0, u64::from_be_bytes);
+        let id = record_id(tenant, header(IDEMPOTENCY_KEY), &user.name);
 
         // A response is not returned to a user who has lost the permissions under which it was made.
         let teams = user.supervised_teams().join(",");
         let context = [header(IDEMPOTENCY_KEY), user.role.as_str().as_bytes(), teams.as_bytes()];
         let cipher = ResultCipher::new(header(SESSION_HEADER), &context);
-        Ok(RequestKey {
-            id: IdempotencyRecordId { tenant, high: half(0), low: half(8) },
-            credential: cipher.hash(b"credential"),
-            fingerprint: cipher.hash(header(FINGERPRINT)),
-            has_request_id: request.headers().contains_key(HAS_REQUEST_ID),
-            cipher: Arc::new(cipher),
-        })
+        let has_request_id = request.headers().contains_key(HAS_REQUEST_ID);
+        Ok(RequestKey::new(id, cipher, header(FINGERPRINT), has_request_id))
     }
 
     /// Returns whether the cluster version has idempotency keys. Only the directory's leader can
@@ -433,6 +448,35 @@ impl IdempotencyLayer {
         let proposal = self.querier.shards.propose(Kind::ChangeIdempotencyRecord(change), wait);
         Box::pin(proposal).await?.map_err(|rejection| rejection_status(&rejection))
     }
+}
+
+impl RequestKey {
+    fn new(
+        id: IdempotencyRecordId,
+        cipher: ResultCipher,
+        fingerprint: &[u8],
+        has_request_id: bool,
+    ) -> Self {
+        Self {
+            id,
+            credential: cipher.hash(b"credential"),
+            fingerprint: cipher.hash(fingerprint),
+            has_request_id,
+            cipher: Arc::new(cipher),
+        }
+    }
+}
+
+/// Returns the key of a request that has neither a session nor an API token.
+fn retry_key(request: &Request<Body>) -> Option<&[u8]> {
+    let key = request.headers().get(RETRY_KEY_HEADER)?;
+    request.extensions().get::<Arc<AuthenticatedUser>>().is_none().then(|| key.as_bytes())
+}
+
+fn record_id(tenant: u32, key: &[u8], user: &str) -> IdempotencyRecordId {
+    let hash = Sha256::digest([key, user.as_bytes()].join(&b'/'));
+    let half = |from: usize| hash[from..].first_chunk().copied().map_or(0, u64::from_be_bytes);
+    IdempotencyRecordId { tenant, high: half(0), low: half(8) }
 }
 
 fn as_replay(mut response: Response<Body>) -> Response<Body> {

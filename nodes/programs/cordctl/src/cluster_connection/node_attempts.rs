@@ -2,8 +2,13 @@
 
 use std::{mem, time::Duration};
 
+use proto::rest_metadata::{ERROR_CODE, REQUEST_IN_PROGRESS};
 use tokio::time::Instant;
-use tonic::{Code, Request, Status, metadata::MetadataMap, transport::Channel};
+use tonic::{
+    Code, Request, Status,
+    metadata::{AsciiMetadataValue, MetadataMap},
+    transport::Channel,
+};
 
 use super::{
     ClusterConnection, RequestTimeoutMode, TENANT_METADATA_KEY, is_from_node, is_retryable,
@@ -11,12 +16,16 @@ use super::{
 };
 use crate::cli_error::CliError;
 
+/// gRPC metadata key by which the cluster recognises the attempts of one change.
+const RETRY_KEY_METADATA_KEY: &str = "cordboard-retry-key";
+
 /// The attempts to send one request, one for each node.
 pub(super) struct NodeAttempts<'a> {
     cluster: &'a mut ClusterConnection,
     what: &'a str,
     mode: RequestTimeoutMode,
     deadline: Instant,
+    retry_key: Option<AsciiMetadataValue>,
     /// The node of the current attempt.
     index: usize,
     /// The time that the current attempt may take.
@@ -33,8 +42,10 @@ impl<'a> NodeAttempts<'a> {
         what: &'a str,
         mode: RequestTimeoutMode,
     ) -> Self {
+        let may_repeat_change = mode == RequestTimeoutMode::Change && cluster.nodes.len() > 1;
         Self {
             deadline: Instant::now() + cluster.timeout,
+            retry_key: may_repeat_change.then(random_key).flatten(),
             cluster,
             what,
             mode,
@@ -64,7 +75,10 @@ impl<'a> NodeAttempts<'a> {
         if let Some(tenant) = &self.cluster.tenant {
             request.metadata_mut().insert(TENANT_METADATA_KEY, tenant.clone());
         }
-        if self.mode == RequestTimeoutMode::Unary {
+        if let Some(key) = &self.retry_key {
+            request.metadata_mut().insert(RETRY_KEY_METADATA_KEY, key.clone());
+        }
+        if matches!(self.mode, RequestTimeoutMode::Unary | RequestTimeoutMode::Change) {
             request.set_timeout(self.time_limit);
         }
         Ok((node.channel.clone(), request.into_parts().0))
@@ -77,6 +91,14 @@ impl<'a> NodeAttempts<'a> {
 
     /// Moves on to the next node, or returns the error if no other node would do better.
     pub(super) fn fail(&mut self, status: &Status) -> Result<(), CliError> {
+        // The node has waited a while for an earlier attempt, and is asked again for its result.
+        if status.metadata().get(ERROR_CODE).is_some_and(|code| code == REQUEST_IN_PROGRESS) {
+            if Instant::now() >= self.deadline {
+                self.time_out();
+            }
+            return Ok(());
+        }
+
         let address = &self.cluster.nodes[self.index].address;
         let is_limited = self.mode == RequestTimeoutMode::LimitedStream;
         if is_retryable(status.code()) {
@@ -98,4 +120,11 @@ impl<'a> NodeAttempts<'a> {
         self.errors.push(format!("  {address}: the node gave no response within {seconds:.1} s"));
         self.index += 1;
     }
+}
+
+/// Returns a key that nobody can guess, because the cluster encrypts the stored result with it.
+fn random_key() -> Option<AsciiMetadataValue> {
+    let mut random = [0; 16];
+    getrandom::fill(&mut random).ok()?;
+    format!("{:032x}", u128::from_be_bytes(random)).parse().ok()
 }

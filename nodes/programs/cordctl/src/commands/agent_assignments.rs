@@ -123,7 +123,10 @@ pub(crate) async fn run(
         }
         AssignmentCommand::Assign(args) => {
             let request = args.into_request();
-            cluster.send("agent assign", request, StaffingClient::change_assignments).await?.agents
+            cluster
+                .send_change("agent assign", request, StaffingClient::change_assignments)
+                .await?
+                .agents
         }
         AssignmentCommand::EndAssignment { name, queue, skill } => {
             let request = EndTemporaryAssignmentsRequest {

@@ -124,11 +124,11 @@ pub(super) async fn send(
     let bytes: usize = request.files.iter().map(|file| file.text.len()).sum();
     cluster.extend_timeout(TIMEOUT_PER_BYTE * u32::try_from(bytes).unwrap_or(u32::MAX));
     // Never retry a request that deletes resources (`--prune`). The request states how many
-    // deletions the user confirmed, and that number would be wrong if the first attempt had
-    // succeeded.
-    let mut reply = match request.dry_run || request.remove == 0 {
-        true => cluster.send("apply", request, AdminClient::apply).await?,
-        false => cluster.send_once("apply", request, AdminClient::apply).await?,
+    // deletions the user confirmed, and a node of an earlier release would count them again.
+    let mut reply = match (request.dry_run, request.remove) {
+        (true, _) => cluster.send("apply", request, AdminClient::apply).await?,
+        (false, 0) => cluster.send_change("apply", request, AdminClient::apply).await?,
+        (false, _) => cluster.send_once("apply", request, AdminClient::apply).await?,
     };
 
     let selected = cluster.tenant();

@@ -143,7 +143,7 @@ async fn restore(
 ) -> Result<ApplyReply, CliError> {
     reject_errors(
         "restore",
-        cluster.send("history restore", request, AdminClient::restore_version).await?,
+        cluster.send_change("history restore", request, AdminClient::restore_version).await?,
     )
 }
 

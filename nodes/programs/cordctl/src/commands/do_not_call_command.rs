@@ -132,7 +132,7 @@ pub(crate) async fn run(
         DoNotCallCommand::Remove { number } => {
             let request = RemoveDoNotCallRequest { number: number.clone() };
             cluster
-                .send("do-not-call remove", request, CampaignsClient::remove_do_not_call)
+                .send_change("do-not-call remove", request, CampaignsClient::remove_do_not_call)
                 .await?;
             output.show(&json!({ "removed": number }), |page| {
                 page.line(format!("removed {number} from the do-not-call list"));
@@ -156,7 +156,7 @@ async fn add(
     };
     let entries = numbers.into_iter().map(entry).collect();
     let request = AddDoNotCallRequest { entries, dry_run: false };
-    let result = cluster.send(what, request, CampaignsClient::add_do_not_call).await?;
+    let result = cluster.send_change(what, request, CampaignsClient::add_do_not_call).await?;
     let text = output.show(
         &json!({ "added": result.added, "duplicates": result.duplicates }),
         |page| {

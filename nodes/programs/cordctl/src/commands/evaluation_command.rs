@@ -162,7 +162,8 @@ pub(crate) async fn run(
                 due_days: args.due_days.unwrap_or(0),
                 by: current_user(),
             };
-            let evaluation = cluster.send(&what, request, QualityClient::start_evaluation).await?;
+            let evaluation =
+                cluster.send_change(&what, request, QualityClient::start_evaluation).await?;
             evaluation_views::show(&evaluation, output)
         }
         EvaluationCommand::Change(change) => {

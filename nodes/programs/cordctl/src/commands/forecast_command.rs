@@ -288,8 +288,9 @@ pub(crate) async fn run(
                 confirmation_prompt::require(what, &question)?;
             }
             let request = DeleteForecastHistoryRequest { queue };
-            let reply =
-                cluster.send(what, request, ForecastsClient::delete_forecast_history).await?;
+            let reply = cluster
+                .send_change(what, request, ForecastsClient::delete_forecast_history)
+                .await?;
             output.show(&json_object! { reply => deleted }, |page| {
                 let count = pluralize(reply.deleted as usize, "quarter hour");
                 page.line(format!("deleted {count} of imported history"));

@@ -89,7 +89,7 @@ pub(crate) async fn run(
             let (customer, agent) = (customer.unwrap_or_default(), agent.unwrap_or_default());
             let request = CreateLegalHoldRequest { reason, customer, agent, from, until, date };
             let created = cluster
-                .send("legal-hold create", request, RetentionClient::create_legal_hold)
+                .send_change("legal-hold create", request, RetentionClient::create_legal_hold)
                 .await?;
 
             let recordings = created.is_counted.then_some(created.recordings);
@@ -114,7 +114,11 @@ pub(crate) async fn run(
         LegalHoldCommand::Release { id } => {
             let what = format!("legal-hold release {id:016x}");
             let released = cluster
-                .send(&what, DeleteLegalHoldRequest { id }, RetentionClient::delete_legal_hold)
+                .send_change(
+                    &what,
+                    DeleteLegalHoldRequest { id },
+                    RetentionClient::delete_legal_hold,
+                )
                 .await?;
 
             output.show(&released.to_json(), |page| {

@@ -105,7 +105,7 @@ pub(super) async fn import_shifts(
     let shifts: Vec<_> = shifts.collect();
     let send = async |dry_run| {
         let request = ImportShiftsRequest { shifts: shifts.clone(), dry_run };
-        cluster.send(what, request, ShiftsClient::import_shifts).await
+        cluster.send_change(what, request, ShiftsClient::import_shifts).await
     };
     args.import(what, file.warnings, output, send).await
 }

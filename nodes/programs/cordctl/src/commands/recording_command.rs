@@ -262,7 +262,11 @@ pub(crate) async fn run(
                 return Err(CliError::Local(format!("{what}: cancelled; nothing was deleted")));
             }
             cluster
-                .send(&what, DeleteRecordingRequest { id }, RecordingsClient::delete_recording)
+                .send_change(
+                    &what,
+                    DeleteRecordingRequest { id },
+                    RecordingsClient::delete_recording,
+                )
                 .await?;
             (id, "deleted")
         }

@@ -67,7 +67,9 @@ pub(crate) async fn run(
         }
         ReportCommand::Resend { name } => {
             let what = format!("report resend {name}");
-            cluster.send(&what, ResendReportRequest { name }, AdminClient::resend_report).await?
+            cluster
+                .send_change(&what, ResendReportRequest { name }, AdminClient::resend_report)
+                .await?
         }
     };
     output.list(cluster.tenant_scope(), found.mails)

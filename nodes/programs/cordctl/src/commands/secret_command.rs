@@ -93,7 +93,7 @@ pub(crate) async fn run(
         }
         SecretCommand::Remove { name } => {
             let request = RemoveSecretRequest { name: name.clone(), by: current_user() };
-            cluster.send("secret remove", request, SecretsClient::remove).await?;
+            cluster.send_change("secret remove", request, SecretsClient::remove).await?;
             SecretChangeView { name, done: "removed" }
         }
     };

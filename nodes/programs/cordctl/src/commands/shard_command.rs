@@ -84,7 +84,7 @@ pub(crate) async fn run(
             let what = "shard add";
             let before = fetch(cluster).await?.len();
             let request = AddShardsRequest { count, by: current_user() };
-            let view = cluster.send(what, request, ClusterClient::add_shards).await?;
+            let view = cluster.send_change(what, request, ClusterClient::add_shards).await?;
             if wait.wait {
                 let wanted = before + count as usize;
                 wait_until(cluster, what, view, wait.deadline, |view| {

@@ -174,7 +174,7 @@ pub(crate) async fn run(
                 confirmation_prompt::require(what, &question)?;
             }
             let request = DeleteShiftsRequest { date, days, agent: agent.unwrap_or_default() };
-            let reply = cluster.send(what, request, ShiftsClient::delete_shifts).await?;
+            let reply = cluster.send_change(what, request, ShiftsClient::delete_shifts).await?;
             output.show(&json_object! { reply => deleted }, |page| {
                 page.line(format!("deleted {}", pluralize(reply.deleted as usize, "shift")));
             })

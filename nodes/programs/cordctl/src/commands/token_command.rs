@@ -113,8 +113,10 @@ pub(crate) async fn run(
             cluster.extend_timeout(CONFIRMATION_TIMEOUT);
             let what = "token create";
             let created = match request.scopes.is_empty() {
-                true => cluster.send(what, request, TokensClient::create_token).await?,
-                false => cluster.send(what, request, TokensClient::create_scoped_token).await?,
+                true => cluster.send_change(what, request, TokensClient::create_token).await?,
+                false => {
+                    cluster.send_change(what, request, TokensClient::create_scoped_token).await?
+                }
             };
             let info = created.info.unwrap_or_default();
             let json = json_object! { created => token, info: Flatten = info };
@@ -127,7 +129,8 @@ pub(crate) async fn run(
         TokenCommand::Revoke { name } => {
             let request = RevokeTokenRequest { name: name.clone(), by: current_user() };
             cluster.extend_timeout(CONFIRMATION_TIMEOUT);
-            let revoked = cluster.send("token revoke", request, TokensClient::revoke_token).await?;
+            let revoked =
+                cluster.send_change("token revoke", request, TokensClient::revoke_token).await?;
 
             for node in &revoked.unconfirmed_nodes {
                 eprintln!(

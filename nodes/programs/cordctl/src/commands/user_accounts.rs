@@ -86,10 +86,14 @@ pub(super) async fn run(
             return invite(names, link_only, cluster, output).await;
         }
         AccountCommand::Deactivate(args) => {
-            cluster.send("agent deactivate", request(args), UsersClient::deactivate_user).await?
+            cluster
+                .send_change("agent deactivate", request(args), UsersClient::deactivate_user)
+                .await?
         }
         AccountCommand::Reactivate(args) => {
-            cluster.send("agent reactivate", request(args), UsersClient::reactivate_user).await?
+            cluster
+                .send_change("agent reactivate", request(args), UsersClient::reactivate_user)
+                .await?
         }
     };
     apply_command::show(&reply, false, output)
@@ -106,7 +110,7 @@ async fn invite(
     for name in names {
         let what = format!("agent invite {name}");
         let request = InviteUserRequest { name, link_only };
-        match cluster.send(&what, request, UsersClient::invite_user).await {
+        match cluster.send_change(&what, request, UsersClient::invite_user).await {
             Ok(invitation) => invitations.push(invitation),
             Err(error) => {
                 // The links that were already created cannot be shown again.

@@ -181,8 +181,10 @@ async fn resend(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let resent =
-        cluster.send("voicemail resend", request, MessagesClient::resend_email).await?.messages;
+    let resent = cluster
+        .send_change("voicemail resend", request, MessagesClient::resend_email)
+        .await?
+        .messages;
     output.list(cluster.tenant_scope(), resent)
 }
 

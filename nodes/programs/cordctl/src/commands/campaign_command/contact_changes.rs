@@ -69,7 +69,7 @@ pub(super) async fn remove(
 ) -> Result<String, CliError> {
     let what = format!("campaign remove-contact {name}");
     let request = RemoveCampaignContactRequest { name, contact_id: contact };
-    cluster.send(&what, request, CampaignsClient::remove_campaign_contact).await?;
+    cluster.send_change(&what, request, CampaignsClient::remove_campaign_contact).await?;
     output.show(&json!({ "removed": contact }), |page| {
         page.line(format!("removed contact {contact}"))
     })

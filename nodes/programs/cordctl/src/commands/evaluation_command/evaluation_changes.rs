@@ -106,21 +106,21 @@ pub(super) async fn run(
             };
             let question = question.unwrap_or_default();
             let request = AddEvaluationNoteRequest { id, text, offset_ms, question, by };
-            cluster.send(what, request, QualityClient::add_evaluation_note).await
+            cluster.send_change(what, request, QualityClient::add_evaluation_note).await
         }
         EvaluationChange::DeleteNote { note, .. } => {
             let request = DeleteEvaluationNoteRequest { id, note_id: note, by };
-            cluster.send(what, request, QualityClient::delete_evaluation_note).await
+            cluster.send_change(what, request, QualityClient::delete_evaluation_note).await
         }
         EvaluationChange::Submit(target) => {
             let base_version = target.version(what, cluster).await?;
             let request = SubmitEvaluationRequest { id, base_version, by };
-            cluster.send(what, request, QualityClient::submit_evaluation).await
+            cluster.send_change(what, request, QualityClient::submit_evaluation).await
         }
         EvaluationChange::Reopen(target) => {
             let base_version = target.version(what, cluster).await?;
             let request = ReopenEvaluationRequest { id, base_version, by };
-            cluster.send(what, request, QualityClient::reopen_evaluation).await
+            cluster.send_change(what, request, QualityClient::reopen_evaluation).await
         }
         EvaluationChange::Reassign { target, evaluator, due_days } => {
             let (base_version, due_days) =
@@ -134,7 +134,7 @@ pub(super) async fn run(
                 confirm_deletion(what, id)?;
             }
             let request = DeleteEvaluationRequest { id, base_version, by };
-            cluster.send(what, request, QualityClient::delete_evaluation).await
+            cluster.send_change(what, request, QualityClient::delete_evaluation).await
         }
     }?;
     let line = format!("{done} evaluation {id}: {}", summary(&evaluation));

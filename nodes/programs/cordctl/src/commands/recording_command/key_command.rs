@@ -77,7 +77,11 @@ pub(super) async fn run(
             // A repeated request adds a second version, which does no harm.
             let request = RotateRecordingKeyRequest { force: *force };
             let key = cluster
-                .send("recording key rotate", request, RecordingsClient::rotate_recording_key)
+                .send_change(
+                    "recording key rotate",
+                    request,
+                    RecordingsClient::rotate_recording_key,
+                )
                 .await?;
             return output.show(&key.to_json(), |page| {
                 let RecordingKeyInfo { tenant, version, .. } = &key;

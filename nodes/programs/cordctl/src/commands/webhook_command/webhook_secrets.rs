@@ -33,7 +33,8 @@ pub(super) async fn set_signing_key(
     let request = SetWebhookSigningKeyRequest { name: name.to_owned(), key, keep_current, by };
 
     cluster.extend_timeout(EXTRA_TIMEOUT);
-    let key = cluster.send(&what, request, WebhooksClient::set_webhook_signing_key).await?.key;
+    let key =
+        cluster.send_change(&what, request, WebhooksClient::set_webhook_signing_key).await?.key;
     output.show(&json!({ "name": name, "key": key }), |page| page.line(&key))
 }
 
