@@ -1,6 +1,6 @@
 //! Prepares a recording or a voicemail for transcription, and measures a conversation.
 //!
-//! `windows` selects the speech that an engine may hear and packs it into requests, `turn_decoder`
+//! `windows` selects the speech that an engine may hear and divides it into turns, `turn_decoder`
 //! cuts that audio out of a recording's file, and `metrics` measures talk time, silence and
 //! interruptions. Times are milliseconds after the start of the audio.
 
@@ -17,7 +17,7 @@ use api_types::v1::{CallRecording, RecordingChannel, RecordingSpan, RecordingSpa
 pub use self::{
     metrics::conversation_metrics,
     turn_decoder::TurnDecoder,
-    windows::{TURN_GAP_MS, Turn, WINDOW_MS_MAX, recording_windows, voicemail_windows},
+    windows::{Turn, recording_windows, voicemail_windows},
 };
 use crate::assembly::time_ranges::TimeRanges;
 

@@ -2,7 +2,10 @@
 
 use api_types::v1::{ConversationMetrics, RecordingGap};
 
-use super::*;
+use super::{
+    windows::{TURN_GAP_MS, WINDOW_MS_MAX},
+    *,
+};
 use RecordingChannel::{Agent, Customer};
 use RecordingSpanKind::{Hold, Party, Pause, Speech};
 

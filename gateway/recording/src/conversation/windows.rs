@@ -1,7 +1,7 @@
-//! Selects the speech that is sent to an engine, and packs each speaker's turns into windows.
+//! Selects the speech that is sent to an engine, and groups each speaker's turns into windows.
 //!
-//! Whisper takes as long for 2 seconds of audio as for 30, so one request carries several turns.
-//! The result depends only on the input, which lets a job continue after a given number of turns.
+//! A window is decoded at once, but each of its turns is a request of its own. A job stores its
+//! progress as a number of turns, so every release must find the same turns in the same order.
 
 use std::{collections::BTreeMap, ops::Range};
 
@@ -15,9 +15,9 @@ use crate::{
 };
 
 /// The longest audio of one window, including the gaps between its turns.
-pub const WINDOW_MS_MAX: u64 = 28_000;
-/// The silence that separates two turns in a window, so that the engine ends a sentence there.
-pub const TURN_GAP_MS: u64 = 600;
+pub(super) const WINDOW_MS_MAX: u64 = 28_000;
+/// What each turn adds to the length of a window besides its audio.
+pub(super) const TURN_GAP_MS: u64 = 600;
 /// The audio that is kept around speech, because its first and last sounds are often quiet.
 const PADDING_MS: i64 = 200;
 /// What remains of speech next to a hold or a pause is dropped if it is no longer than this.

@@ -1,12 +1,13 @@
 //! Removes card numbers, security codes, expiry dates, PINs and other long numbers from a dialogue.
 //!
 //! `numbers` finds the numbers and sets amounts apart, `topics` finds the words that announce a kind
-//! of number, and `rules` decides what is removed. Engines drop and repeat digits, so no checksum
-//! is tested.
+//! of number, `secret_window` follows a request for a secret to its answer, and `rules` decides what
+//! is removed. Engines drop and repeat digits, so no checksum is tested.
 
 mod foreign_numbers;
 mod numbers;
 mod rules;
+mod secret_window;
 mod topics;
 
 use std::ops::Range;

@@ -12,18 +12,15 @@ mod speech_audio;
 
 use std::{
     ops::ControlFlow,
-    sync::atomic::{AtomicBool, Ordering},
     time::{Duration, Instant},
 };
 
 use api_types::TenantName;
-use audio::SAMPLE_RATE_HZ;
 use history_db::{Database, transcripts::TranscriptSource};
 use proto::v1::{
     TaskFailure, TranscriptSegment, TranscriptionResult, TranscriptionTask, VoicemailAudio,
     task_failure::Reason,
 };
-use recording::conversation::{TURN_GAP_MS, Turn};
 
 use self::{
     draft::Draft,
@@ -33,31 +30,22 @@ use self::{
 use crate::{
     history_tasks::database_failure,
     recordings::RecordingArchive,
-    stt::{SttEngine, SttError, SttPriority, SttRequest},
+    stt::{SttEngine, SttPriority, SttRequest},
 };
 
 /// A task starts no further request to the engine after this time. The job then goes to the end of
 /// the queue, so that neither a long call nor one tenant keeps the others waiting.
 const TIME_SLICE: Duration = Duration::from_secs(20);
-const GAP_SAMPLES: usize = (TURN_GAP_MS * SAMPLE_RATE_HZ as u64 / 1_000) as usize;
 
 /// Transcribes recordings and voicemail with a worker's STT engine.
 pub(crate) struct Transcriber {
     engine: SttEngine,
-    /// False while the engine returns no timestamps. Each turn then needs its own request.
-    has_timestamps: AtomicBool,
     time_slice: Duration,
-}
-
-/// The turns that one request has covered, with their segments.
-struct Transcribed {
-    turns: usize,
-    segments: Vec<TranscriptSegment>,
 }
 
 impl Transcriber {
     pub(crate) const fn new(engine: SttEngine) -> Self {
-        Self { engine, has_timestamps: AtomicBool::new(true), time_slice: TIME_SLICE }
+        Self { engine, time_slice: TIME_SLICE }
     }
 
     /// Makes every task end after one request to the engine.
@@ -106,54 +94,29 @@ impl Transcriber {
         let transcribing = async {
             let mut audio = SpeechAudio::of_voicemail(&voicemail.audio, 0).await?;
             let mut draft = Draft::new(Vec::new(), language, task);
-            while let Some(next) = self.transcribe_next(&mut audio, language).await? {
-                draft.extend(next.segments);
+            while let Some(segments) = self.transcribe_next(&mut audio, language).await? {
+                draft.extend(segments);
             }
-            let segments = draft.redacted(&[]);
+            let segments = draft.redacted(None);
             Ok::<_, JobError>(segments.into_iter().map(|it| it.text).collect::<Vec<_>>().join(" "))
         };
         transcribing.await.map_err(|error| Reason::Temporary(error.to_string()).into())
     }
 
-    /// Transcribes the next window, or its first turn. Returns `None` at the end of the audio.
+    /// Transcribes the next turn. Returns `None` at the end of the audio.
+    ///
+    /// Each turn is sent alone. An engine would join several into one sentence, and so move an
+    /// answer in front of the question that makes it a secret.
     async fn transcribe_next(
         &self,
         audio: &mut SpeechAudio,
         language: &str,
-    ) -> Result<Option<Transcribed>, JobError> {
-        let Some(window) = audio.window().await? else { return Ok(None) };
-        let packed = match self.has_timestamps.load(Ordering::Relaxed) {
-            true => self.request(window, language).await?,
-            false => None,
-        };
-        let transcribed = match packed {
-            Some(segments) => Transcribed { turns: window.len(), segments },
-            None => {
-                let first = &window[..window.len().min(1)];
-                let segments = self.request(first, language).await?.unwrap_or_default();
-                Transcribed { turns: first.len(), segments }
-            }
-        };
-        audio.advance(transcribed.turns);
-        Ok(Some(transcribed))
-    }
-
-    /// Sends turns in one request. Returns `None` if there are several, and the engine does not
-    /// tell which text belongs to which.
-    async fn request(
-        &self,
-        turns: &[(Turn, Vec<i16>)],
-        language: &str,
-    ) -> Result<Option<Vec<TranscriptSegment>>, SttError> {
-        let parts: Vec<&[i16]> = turns.iter().map(|(_, samples)| samples.as_slice()).collect();
-        let samples = parts.join([0; GAP_SAMPLES].as_slice());
+    ) -> Result<Option<Vec<TranscriptSegment>>, JobError> {
+        let Some((turn, samples)) = audio.next_turn().await? else { return Ok(None) };
         let priority = SttPriority::Background;
         let request = SttRequest { samples: &samples, language, hints: "", priority };
         let heard = Box::pin(self.engine.transcribe(request)).await?;
-        if !heard.text.is_empty() {
-            self.has_timestamps.store(!heard.segments.is_empty(), Ordering::Relaxed);
-        }
-        Ok(segments::assign(heard, &turns.iter().map(|(turn, _)| turn).collect::<Vec<_>>()))
+        Ok(Some(segments::of_turn(heard, &turn)))
     }
 }
 

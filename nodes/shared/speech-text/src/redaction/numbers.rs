@@ -67,9 +67,12 @@ pub(super) struct Number {
 pub(super) enum Kind {
     /// Digits that may identify something.
     Digits,
-    /// A price, a quantity or a time of day.
+    /// A price, a quantity or a time of day, with its currency or unit.
     Amount,
-    /// A numeral with two decimal places and no currency. It is usually a price.
+    /// A number that only its form makes a time, a price or an ordinal. An engine may also write a
+    /// code in this way: "four fifteen" becomes "4:15".
+    Formatted,
+    /// A numeral with two decimal places, until its neighbours have decided its kind.
     Decimal,
     /// The name of a month, or the day or year beside it.
     Date,
@@ -139,7 +142,7 @@ fn numeral(tokens: &[Token<'_>], start: usize) -> Option<Number> {
 
     let lengths: Vec<usize> = groups.iter().map(|group| group.chars().count()).collect();
     let kind = match (&separators[..], &lengths[..]) {
-        ([":"], [1..=2, 2]) => Kind::Amount,
+        ([":"], [1..=2, 2]) => Kind::Formatted,
         ([".", ","] | [",", "."], [1..=3, 3, 2]) | ([",", ",", "."], [1..=3, 3, 3, 2]) => {
             Kind::Amount
         }
@@ -267,7 +270,8 @@ fn month_or_placeholder(tokens: &[Token<'_>], index: usize) -> Option<Number> {
 
 /// Marks the values that have a currency or a unit, and decides what each decimal is.
 fn mark_amounts(tokens: &[Token<'_>], values: &mut [Number]) {
-    for value in values.iter_mut().filter(|it| matches!(it.kind, Kind::Digits | Kind::Decimal)) {
+    let is_open = |kind| matches!(kind, Kind::Digits | Kind::Decimal | Kind::Formatted);
+    for value in values.iter_mut().filter(|it| is_open(it.kind)) {
         let (first, last) = (&tokens[value.tokens.start], &tokens[value.tokens.end - 1]);
         let has_sign = first.before().ends_with(CURRENCY_SIGNS)
             || last
@@ -278,16 +282,22 @@ fn mark_amounts(tokens: &[Token<'_>], values: &mut [Number]) {
         let next = following(tokens, value.tokens.end).filter(|it| it.boundary == Boundary::Word);
         let suffix = last.text.trim_start_matches(char::is_numeric);
         let has_unit = next.is_some_and(|next| UNITS.contains(&next.text))
-            || (suffix != last.text
-                && (UNITS.contains(suffix) || ORDINAL_ENDINGS.contains(suffix)))
+            || (suffix != last.text && UNITS.contains(suffix))
             || last.text.starts_with("cent") && value.tokens.len() == 1;
         let is_count = following(tokens, value.tokens.start).is_some()
             && first.boundary == Boundary::Word
             && COUNTS.contains(&tokens[value.tokens.start - 1].text)
             && value.digits.len() == 1
             && next.is_none_or(|next| meaning(&next.text).is_none());
-        if (has_sign || has_unit || is_count) && value.digits.len() < CARD_DIGITS_MIN {
+        let is_ordinal = suffix != last.text && ORDINAL_ENDINGS.contains(suffix);
+
+        if value.digits.len() >= CARD_DIGITS_MIN {
+            continue;
+        }
+        if has_sign || has_unit || is_count {
             value.kind = Kind::Amount;
+        } else if is_ordinal {
+            value.kind = Kind::Formatted;
         }
     }
 
@@ -299,7 +309,7 @@ fn mark_amounts(tokens: &[Token<'_>], values: &mut [Number]) {
     for run in values.chunk_by_mut(is_adjacent) {
         let is_card = run.iter().map(|value| value.digits.len()).sum::<usize>() >= CARD_DIGITS_MIN;
         for value in run.iter_mut().filter(|value| value.kind == Kind::Decimal) {
-            value.kind = if is_card { Kind::Digits } else { Kind::Amount };
+            value.kind = if is_card { Kind::Digits } else { Kind::Formatted };
         }
     }
 }

@@ -6,20 +6,15 @@ use std::collections::HashSet;
 use super::{
     KeptNumbers, Token,
     numbers::{CARD_DIGITS_MIN, Kind, Number, is_filler, is_year},
-    topics::{Cue, Topic},
+    secret_window::{SECRET_DIGITS_MIN, SecretWindow},
+    topics::{Cue, TOPIC_WORDS, Topic},
 };
 
 /// A number with this many digits can identify a person.
 const LONG_DIGITS_MIN: usize = 7;
-/// The fewest digits of a security code, a PIN or an expiry date.
-const SECRET_DIGITS_MIN: usize = 3;
-/// A topic lasts for this many words.
-const TOPIC_WORDS: usize = 50;
 /// The most words between two groups of a card number, after it was announced and otherwise.
 const ANNOUNCED_GAP_WORDS: usize = 35;
 const GAP_WORDS: usize = 14;
-/// After card data, a correction or the next detail follows within this many words.
-const AFTERTHOUGHT_WORDS: usize = 14;
 /// The most words between a number and a cue that follows it, as in "737 is the security code".
 const LATE_CUE_WORDS: usize = 4;
 
@@ -64,7 +59,7 @@ fn decide<'a>(
     let runs = decisions.runs();
     decisions.mark_long_numbers(&runs, kept);
     decisions.mark_card_numbers(&runs);
-    decisions.mark_secrets();
+    decisions.mark_secrets(&runs);
     decisions.mark_repetitions();
     decisions.mark_undecided(&runs);
     decisions
@@ -81,20 +76,31 @@ struct Run {
     end: usize,
 }
 
+impl Run {
+    /// Counts the digits, or half of them if the same number was said twice.
+    fn length_without_repetition(&self) -> usize {
+        let (first, second) = self.digits.as_bytes().split_at(self.digits.len() / 2);
+        if first == second { first.len() } else { self.digits.len() }
+    }
+}
+
 impl Decisions<'_> {
     /// Returns the runs in the order of their first digits.
     fn runs(&self) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::new();
         let mut open_runs: [Option<usize>; 2] = [None; 2];
         for (index, number) in self.numbers.iter().enumerate() {
-            let digits = match number.kind {
-                Kind::Digits => number.digits.clone(),
-                // Nothing is known about the number, so it is taken for a card's.
-                Kind::Redacted => "x".repeat(CARD_DIGITS_MIN),
-                Kind::Amount | Kind::Decimal | Kind::Date => continue,
-            };
             let (start, end) = (number.tokens.start, number.tokens.end);
             let is_agent = self.tokens[start].source.is_agent;
+            let digits = match number.kind {
+                Kind::Digits => number.digits.clone(),
+                Kind::Formatted if !is_agent && self.topic_at(start) == Some(Topic::CardNumber) => {
+                    number.digits.clone()
+                }
+                // Nothing is known about the number, so it is taken for a card's.
+                Kind::Redacted => "x".repeat(CARD_DIGITS_MIN),
+                Kind::Amount | Kind::Formatted | Kind::Decimal | Kind::Date => continue,
+            };
             let open_run = &mut open_runs[usize::from(is_agent)];
 
             let continues = |run: &&mut Run| {
@@ -217,9 +223,15 @@ impl Decisions<'_> {
     }
 
     /// Marks the short numbers that follow a cue for a secret or an expiry date, or other card data.
-    fn mark_secrets(&mut self) {
+    fn mark_secrets(&mut self, runs: &[Run]) {
+        let mut run_lengths = vec![0; self.numbers.len()];
+        for run in runs {
+            let length = run.length_without_repetition();
+            run.numbers.iter().for_each(|index| run_lengths[*index] = length);
+        }
+
         let mut cues = self.cues.iter().peekable();
-        let mut window = Window::default();
+        let mut window = SecretWindow::new(self.tokens);
         for (index, number) in self.numbers.iter().enumerate() {
             let (start, end) = (number.tokens.start, number.tokens.end);
             while let Some(cue) = cues.next_if(|cue| cue.tokens.start < start) {
@@ -230,52 +242,59 @@ impl Decisions<'_> {
                 matches!(cue.topic, Topic::Secret | Topic::Expiry)
                     && self.tokens[cue.tokens.start].utterance == self.tokens[start].utterance
             };
-            let late_cue =
-                self.cues_within(end, end + LATE_CUE_WORDS + 1).first().filter(is_late_cue);
+            let late_cue = self.cues_within(end, end + LATE_CUE_WORDS + 1).iter().find(is_late_cue);
             if let Some(cue) = late_cue.filter(|_| number.digits.len() >= SECRET_DIGITS_MIN) {
                 window.hear(cue);
             }
 
-            if start > window.end {
-                window = Window::default();
-            }
-            let is_candidate = match number.kind {
-                Kind::Digits => start <= window.end && window.end > 0,
-                Kind::Date => window.takes_dates,
-                Kind::Amount | Kind::Decimal | Kind::Redacted => false,
-            };
             if self.is_card_data[index] {
-                window = Window { end: end + AFTERTHOUGHT_WORDS, takes_dates: true, ..window };
-            } else if is_candidate {
-                for pending in window.add(index, number) {
-                    self.is_card_data[pending] = true;
+                window.follow_card_data(number);
+            } else {
+                for secret in window.add(index, number, run_lengths[index]) {
+                    self.is_card_data[secret] = true;
                 }
             }
         }
     }
 
-    /// Marks each number that repeats a part of the card data, wherever it is said.
+    /// Marks each number that repeats a part of the card data, wherever and however it is written.
     fn mark_repetitions(&mut self) {
-        let mut parts: HashSet<&[u8]> = HashSet::new();
+        let mut wholes = HashSet::new();
+        let mut parts = HashSet::new();
         let card_data =
             self.numbers.iter().zip(&self.is_card_data).filter(|(_, is_marked)| **is_marked);
-        for (number, _) in card_data.filter(|(number, _)| number.kind == Kind::Digits) {
+        for (number, _) in card_data.filter(|(number, _)| number.kind != Kind::Date) {
             let digits = number.digits.as_bytes();
-            parts.insert(digits);
+            wholes.insert(digits);
             parts.extend(digits.windows(4));
         }
+
         for (number, is_private) in self.numbers.iter().zip(&mut self.is_private) {
-            *is_private |= number.kind == Kind::Digits
-                && number.digits.len() >= SECRET_DIGITS_MIN
-                && parts.contains(number.digits.as_bytes());
+            let digits = number.digits.as_bytes();
+            *is_private |= digits.len() >= SECRET_DIGITS_MIN
+                && number.kind != Kind::Date
+                && (wholes.contains(digits)
+                    || number.kind == Kind::Digits && parts.contains(digits));
         }
     }
 
     /// Marks what could become card data when the speech around it is known.
     fn mark_undecided(&mut self, runs: &[Run]) {
         let long_enough = runs.iter().filter(|run| run.digits.len() >= SECRET_DIGITS_MIN);
-        let dates = (0..self.numbers.len()).filter(|index| self.numbers[*index].kind == Kind::Date);
-        for index in long_enough.flat_map(|run| run.numbers.iter().copied()).chain(dates) {
+        let others = (0..self.numbers.len()).filter(|index| {
+            let number = &self.numbers[*index];
+            let is_agent = self.tokens[number.tokens.start].source.is_agent;
+            match number.kind {
+                Kind::Date | Kind::Formatted => true,
+                Kind::Amount => !is_agent && number.digits.len() >= SECRET_DIGITS_MIN,
+                // These may be the first digits of a code that ends like an ordinal: "48 21st".
+                Kind::Digits => self.numbers.get(index + 1).is_some_and(|next| {
+                    next.kind == Kind::Formatted && next.tokens.start == number.tokens.end
+                }),
+                Kind::Decimal | Kind::Redacted => false,
+            }
+        });
+        for index in long_enough.flat_map(|run| run.numbers.iter().copied()).chain(others) {
             self.is_private[index] |=
                 self.tokens[self.numbers[index].tokens.start].source.lacks_context;
         }
@@ -287,49 +306,21 @@ impl Decisions<'_> {
         self.cues.get(position(start)..position(end)).unwrap_or_default()
     }
 
-    /// Returns the latest topic before a token. Mentioning a card does not end the topic of its number.
+    /// Returns the latest topic before a token. The topic of a card's number outlasts a mention of
+    /// the card, and whatever else an agent mentions while asking for that number.
     fn topic_at(&self, token: usize) -> Option<Topic> {
         let cues = self.cues_within(token.saturating_sub(TOPIC_WORDS), token);
-        let specific = cues.iter().rev().map(|cue| cue.topic).find(|topic| *topic != Topic::Card);
-        specific.filter(|topic| *topic == Topic::CardNumber).or(cues.last().map(|cue| cue.topic))
-    }
-}
+        let latest = cues.last()?.topic;
+        let Some(position) = cues.iter().rposition(|cue| cue.topic == Topic::CardNumber) else {
+            return Some(latest);
+        };
 
-/// The part of a dialogue in which a secret is expected.
-#[derive(Default)]
-struct Window {
-    /// The last token at which the secret may begin, or 0 if none is expected.
-    end: usize,
-    takes_dates: bool,
-    /// The digits that have been said in the window.
-    digits: usize,
-    /// The numbers that are too short to be a secret unless more digits follow.
-    pending: Vec<usize>,
-}
-
-impl Window {
-    fn hear(&mut self, cue: &Cue) {
-        match cue.topic {
-            Topic::Secret | Topic::Expiry => {
-                let is_open = cue.tokens.start <= self.end;
-                let takes_dates = cue.topic == Topic::Expiry || (is_open && self.takes_dates);
-                *self = Self { end: cue.tokens.end + TOPIC_WORDS, takes_dates, ..Self::default() };
-            }
-            Topic::Phone | Topic::Order | Topic::Personal => *self = Self::default(),
-            Topic::Card | Topic::CardNumber => {}
-        }
-    }
-
-    /// Adds a number, and returns the numbers that are now known to be secret.
-    fn add(&mut self, index: usize, number: &Number) -> Vec<usize> {
-        self.pending.push(index);
-        self.digits +=
-            if number.kind == Kind::Date { SECRET_DIGITS_MIN } else { number.digits.len() };
-        if self.digits < SECRET_DIGITS_MIN {
-            return Vec::new();
-        }
-        self.end = number.tokens.end + AFTERTHOUGHT_WORDS;
-        std::mem::take(&mut self.pending)
+        let request = &self.tokens[cues[position].tokens.start];
+        let is_aside = |cue: &Cue| {
+            let is_in_request = self.tokens[cue.tokens.start].utterance == request.utterance;
+            is_about_cards(cue.topic) || (request.source.is_agent && is_in_request)
+        };
+        Some(if cues[position..].iter().all(is_aside) { Topic::CardNumber } else { latest })
     }
 }
 

@@ -5,6 +5,9 @@ use std::{collections::HashMap, ops::Range, sync::LazyLock};
 use super::Token;
 use crate::tokenizer::Boundary;
 
+/// A topic lasts for this many words.
+pub(super) const TOPIC_WORDS: usize = 50;
+
 /// The kind of number that a dialogue is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Topic {

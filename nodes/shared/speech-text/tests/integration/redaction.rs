@@ -178,3 +178,102 @@ fn no_group_of_a_card_number_survives_any_way_of_reading_it() {
         assert!(!redacted.split([' ', '.']).any(is_digit), "seed {seed}: {redacted}");
     }
 }
+
+/// Redacts lines such as `A: Hello.`, and returns their texts joined with ` | `.
+fn redact_lines(lines: &[&str], lacks_context: bool) -> String {
+    let lines: Vec<Line> = lines.iter().map(|line| parse_line(line)).collect();
+    let dialogue: Vec<_> = (lines.iter())
+        .map(|line| Utterance { is_agent: line.is_agent, text: &line.text, lacks_context })
+        .collect();
+    redact(&dialogue, "en", ALL_KEPT).join(" | ")
+}
+
+#[test]
+fn answer_to_a_request_for_a_secret_is_redacted_in_any_context_and_any_form() {
+    let secrets = ["the security code", "your PIN", "the one-time code", "the expiry date"];
+    let notice = format!(". {}Go ahead.", "We never store it anywhere. ".repeat(12));
+    let endings = [
+        "?",
+        " to complete your order.",
+        " for phone banking.",
+        " that we sent to your address?",
+        " for invoice 90566, which comes to 650.00.",
+        " and your date of birth?",
+        notice.as_str(),
+    ];
+    let asides: [&[&str]; 4] = [
+        &[],
+        &["C: For my booking?", "A: Yes, is it the one for your address?"],
+        &["C: Give me 5 seconds, it is on my mobile."],
+        &["C: To pay $60.00? Let me look for my glasses, they were here on the table just now, \
+           next to the door. Here they are."],
+    ];
+    let values = [
+        "732",
+        "4821",
+        "482173",
+        "482173, 482173",
+        "seven three two",
+        "4:17",
+        "4:17 pm",
+        "11.27",
+        "7,32",
+        "$7.32",
+        "732 pounds",
+        "73.2%",
+        "48 21st",
+        "11/27",
+        "4,821",
+    ];
+
+    let mut rng = Rng::with_seed(1);
+    for ending in endings {
+        for (aside, value) in asides.iter().flat_map(|it| values.map(|value| (it, value))) {
+            let secret = secrets[rng.usize(..secrets.len())];
+            let question = format!("A: Please tell me {secret}{ending}");
+            let (answer, read_back) = (format!("C: It is {value}."), format!("A: {value}, good."));
+            let lines = [&[question.as_str()], *aside, &[&answer, &read_back]].concat();
+
+            let redacted = redact_lines(&lines, false);
+            let has_secret =
+                redacted.contains(['1', '2', '3', '4', '7', '8']) || redacted.contains("seven");
+            assert!(!has_secret, "{redacted}");
+        }
+    }
+    for value in values {
+        let undecided = redact_lines(&[&format!("C: It is {value}.")], true);
+        assert!(!undecided.contains(char::is_numeric), "{undecided}");
+    }
+}
+
+#[test]
+fn card_data_is_redacted_beside_other_topics() {
+    let dialogues: [&[&str]; 7] = [
+        &["C: My PIN for phone banking is 4821."],
+        &["C: 4821 is my phone PIN."],
+        &["C: My PIN is $48.21."],
+        &["C: Do you want my PIN?", "A: Yes, the one for this order.", "C: 48.21."],
+        &["A: The expiry date and the security code?", "C: November 29th, and 4:15."],
+        &["C: 4539 1488 0343 6467.", "A: And the code, to finish the order?", "C: 732."],
+        &["A: The card number for this order?", "C: 37.82", "C: Then I have 822463, last 10:05."],
+    ];
+    for lines in dialogues {
+        let redacted = redact_lines(lines, false);
+        assert!(!redacted.contains(char::is_numeric), "{redacted}");
+    }
+}
+
+#[test]
+fn numbers_that_cannot_be_the_secret_stay() {
+    let dialogues: [&[&str]; 3] = [
+        &["C: I forgot my password. Please call me back on 555 010 4477."],
+        &["C: I reset my password and then you charged me $49.99."],
+        &["A: The security code, to pay $149.99?", "C: [redacted].", "A: Your zip?", "C: 90210."],
+    ];
+    for lines in dialogues {
+        let texts: Vec<&str> = lines.iter().map(|line| &line[3..]).collect();
+        let said: Vec<String> = lines.iter().map(|line| line.replace(REDACTED, "732")).collect();
+        let said: Vec<&str> = said.iter().map(String::as_str).collect();
+        assert_eq!(redact_lines(&said, false), texts.join(" | "));
+    }
+}

@@ -1,18 +1,19 @@
 //! Collects the segments of a transcript, and redacts them before they are stored.
 //!
 //! Each side's speech is transcribed in windows of its own, so a security code may be known before
-//! the question for it. A stored draft therefore hides the numbers near speech that is still to be
-//! transcribed. The original text stays in memory, and only another run loses those numbers.
-
-use std::ops::Range;
+//! the question for it. A stored draft therefore hides the numbers that speech which is still to be
+//! transcribed may explain. The original text stays in memory, and only another run loses those numbers.
 
 use proto::v1::{TranscriptSegment, TranscriptionTask};
 use speech_text::{KeptNumbers, Utterance, redact};
 
 use super::segments::AGENT;
 
-/// Speech that is this close to a segment can change how the segment is redacted.
+/// Speech that begins this soon after a segment can change how the segment is redacted. So can all
+/// earlier speech, because a customer may take any time to answer.
 const CONTEXT_MS: u64 = 20_000;
+/// The shortest time from the start of a question to the end of its answer.
+const EXCHANGE_MS_MIN: u64 = 1_500;
 
 /// The segments of a transcript in the making.
 pub(super) struct Draft {
@@ -41,28 +42,40 @@ impl Draft {
         self.segments.sort_by_key(|(segment, _)| segment.offset_ms);
     }
 
-    /// Returns the redacted segments. `pending_ms` has the periods of the speech that has not been
-    /// transcribed yet.
-    pub(super) fn redacted(&self, pending_ms: &[Range<u64>]) -> Vec<TranscriptSegment> {
-        let lacks_context = |segment: &TranscriptSegment| {
-            let from_ms = segment.offset_ms.saturating_sub(CONTEXT_MS);
+    /// Returns the redacted segments. `pending_from_ms` is the start of the earliest speech that has
+    /// not been transcribed yet.
+    pub(super) fn redacted(&self, pending_from_ms: Option<u64>) -> Vec<TranscriptSegment> {
+        let mut order: Vec<usize> = (0..self.segments.len()).collect();
+        order.sort_by_key(|index| dialogue_time_ms(&self.segments[*index].0));
+        let utterance = |index: &usize| {
+            let (segment, _) = &self.segments[*index];
             let until_ms = segment.offset_ms + segment.duration_ms + CONTEXT_MS;
-            pending_ms.iter().any(|period| period.start < until_ms && from_ms < period.end)
-        };
-        let dialogue: Vec<_> = (self.segments.iter())
-            .map(|(segment, _)| Utterance {
+            Utterance {
                 is_agent: segment.speaker == AGENT,
                 text: &segment.text,
-                lacks_context: lacks_context(segment),
-            })
-            .collect();
-
-        let texts = redact(&dialogue, &self.language, self.kept);
-        let result = |((segment, is_final), text): (&(TranscriptSegment, bool), String)| {
-            // A redacted number is taken for a card's, so a second pass would remove its neighbours.
-            if *is_final { segment.clone() } else { TranscriptSegment { text, ..segment.clone() } }
+                lacks_context: pending_from_ms.is_some_and(|from_ms| from_ms < until_ms),
+            }
         };
-        self.segments.iter().zip(texts).map(result).collect()
+        let dialogue: Vec<_> = order.iter().map(utterance).collect();
+
+        let mut segments: Vec<_> = self.segments.iter().map(|(it, _)| it.clone()).collect();
+        for (index, text) in order.into_iter().zip(redact(&dialogue, &self.language, self.kept)) {
+            // A redacted number is taken for a card's, so a second pass would remove its neighbours.
+            let (_, is_final) = self.segments[index];
+            if !is_final {
+                segments[index].text = text;
+            }
+        }
+        segments
+    }
+}
+
+/// Returns a segment's place in the dialogue that is redacted. A customer who talks on, or whose
+/// line is noisy, can answer a question within a segment that began before the question.
+fn dialogue_time_ms(segment: &TranscriptSegment) -> u64 {
+    match segment.speaker.as_str() {
+        AGENT => segment.offset_ms,
+        _ => segment.offset_ms + segment.duration_ms.saturating_sub(EXCHANGE_MS_MIN),
     }
 }
 
@@ -83,16 +96,33 @@ mod tests {
     fn draft_hides_an_answer_whose_question_is_still_to_be_transcribed() {
         let mut draft = Draft::new(Vec::new(), "en", &TranscriptionTask::default());
         draft.extend(said(1_000, CUSTOMER, "Room 204, for 149.99."));
-        draft.extend(said(60_000, CUSTOMER, "It is 737."));
+        draft.extend(said(120_000, CUSTOMER, "It is 7:37."));
         assert_eq!(
-            texts(draft.redacted(&[0..500, 57_000..59_000])),
-            ["Room [redacted], for 149.99.", "It is [redacted]."]
+            texts(draft.redacted(Some(500))),
+            ["Room [redacted], for [redacted].", "It is [redacted]."]
+        );
+        assert_eq!(
+            texts(draft.redacted(Some(57_000))),
+            ["Room 204, for 149.99.", "It is [redacted]."]
         );
 
         draft.extend(said(57_000, AGENT, "And the security code?"));
         assert_eq!(
-            texts(draft.redacted(&[])),
+            texts(draft.redacted(None)),
             ["Room 204, for 149.99.", "And the security code?", "It is [redacted]."]
+        );
+    }
+
+    #[test]
+    fn answer_is_redacted_in_a_segment_that_began_before_its_question() {
+        let mut draft = Draft::new(Vec::new(), "en", &TranscriptionTask::default());
+        let mut answers = said(1_000, CUSTOMER, "Jo Smith, 986.");
+        answers[0].duration_ms = 6_000;
+        draft.extend(answers);
+        draft.extend(said(3_000, AGENT, "And the security code?"));
+        assert_eq!(
+            texts(draft.redacted(None)),
+            ["Jo Smith, [redacted].", "And the security code?"]
         );
     }
 
@@ -108,7 +138,7 @@ mod tests {
         for (offset_ms, (speaker, text)) in (0..).zip(turns) {
             let mut draft = Draft::new(stored, "en", &TranscriptionTask::default());
             draft.extend(said(offset_ms, speaker, text));
-            stored = draft.redacted(std::slice::from_ref(&(5..6)));
+            stored = draft.redacted(Some(5));
         }
         assert_eq!(texts(stored), ["It is [redacted]", "Step 2", "[redacted]", "[redacted], yes"]);
     }

@@ -133,27 +133,26 @@ impl JobRunner<'_> {
             language => language.to_owned(),
         };
         let mut draft = Draft::new(std::mem::take(&mut job.draft), &language, self.task);
-        while let Some(next) = self.transcriber.transcribe_next(&mut audio, &language).await? {
-            debug_assert!(next.turns > 0, "every request makes progress");
-            job.turns_done += next.turns;
-            draft.extend(next.segments);
+        while let Some(segments) = self.transcriber.transcribe_next(&mut audio, &language).await? {
+            job.turns_done += 1;
+            draft.extend(segments);
             if audio.is_finished() {
                 break;
             }
 
             // The draft is redacted too, so that no card data ever reaches the database.
-            job.draft = draft.redacted(&audio.pending_ms());
+            job.draft = draft.redacted(audio.pending_from_ms());
             if !self.database.save_transcript_draft(&mut job).await? {
                 return Err(JobError::LeaseLost);
             }
             let is_overdue =
                 self.started.elapsed() >= self.transcriber.time_slice * TIME_SLICES_MAX;
-            if is_overdue || (self.is_time_up() && job.draft == draft.redacted(&[])) {
+            if is_overdue || (self.is_time_up() && job.draft == draft.redacted(None)) {
                 return Err(JobError::TimeUp);
             }
         }
 
-        let segments = draft.redacted(&[]);
+        let segments = draft.redacted(None);
         let categories = recording.map(|recording| {
             matching_categories(&self.task.categories, &segments, &recording.queues, &language)
         });

@@ -1,6 +1,6 @@
-//! Provides the speech of a recording or a voicemail, one window at a time.
+//! Provides the speech of a recording or a voicemail, one turn at a time.
 
-use std::{collections::VecDeque, ops::Range};
+use std::collections::VecDeque;
 
 use audio::{AudioClip, SAMPLE_RATE_HZ};
 use proto::v1::{CallRecording, TranscriptionTask};
@@ -14,7 +14,7 @@ use crate::recordings::{RecordingArchive, TurnReader};
 pub(super) struct SpeechAudio {
     source: Source,
     /// The rest of the current window, with the samples of each turn at 8 kHz.
-    current: Vec<(Turn, Vec<i16>)>,
+    current: VecDeque<(Turn, Vec<i16>)>,
     later: VecDeque<Vec<Turn>>,
 }
 
@@ -33,7 +33,7 @@ impl SpeechAudio {
     ) -> Self {
         let later = skip_turns(recording_windows(recording), turns_done);
         let reader = archive.read_turns(task, recording, later.iter().flatten().cloned());
-        Self { source: Source::Recording(Box::new(reader)), current: Vec::new(), later }
+        Self { source: Source::Recording(Box::new(reader)), current: VecDeque::new(), later }
     }
 
     /// Returns the speech of a voicemail's WAV file after its first `turns_done` turns.
@@ -42,7 +42,7 @@ impl SpeechAudio {
         let analysing = spawn_blocking(move || {
             let clip = audio::parse_stored_wav(&wav)?;
             let later = skip_turns(voicemail_windows(clip.samples()), turns_done);
-            Some(Self { source: Source::Voicemail(clip), current: Vec::new(), later })
+            Some(Self { source: Source::Voicemail(clip), current: VecDeque::new(), later })
         });
         let reason = "the voicemail's audio is currently not available from any node";
         analysing.await.ok().flatten().ok_or_else(|| JobError::Temporary(reason.to_owned()))
@@ -52,14 +52,14 @@ impl SpeechAudio {
         self.current.is_empty() && self.later.is_empty()
     }
 
-    /// Returns the periods of the turns that remain.
-    pub(super) fn pending_ms(&self) -> Vec<Range<u64>> {
+    /// Returns the start of the earliest turn that remains.
+    pub(super) fn pending_from_ms(&self) -> Option<u64> {
         let turns = self.current.iter().map(|(turn, _)| turn).chain(self.later.iter().flatten());
-        turns.map(|turn| turn.time_ms(0)..turn.time_ms(u64::MAX)).collect()
+        turns.map(|turn| turn.time_ms(0)).min()
     }
 
-    /// Returns the remaining turns of the current window, or `None` at the end.
-    pub(super) async fn window(&mut self) -> Result<Option<&[(Turn, Vec<i16>)]>, JobError> {
+    /// Takes the next turn with its samples, or returns `None` at the end.
+    pub(super) async fn next_turn(&mut self) -> Result<Option<(Turn, Vec<i16>)>, JobError> {
         if self.current.is_empty() {
             let Some(turns) = self.later.pop_front() else { return Ok(None) };
             let samples = match &mut self.source {
@@ -68,12 +68,7 @@ impl SpeechAudio {
             };
             self.current = turns.into_iter().zip(samples).collect();
         }
-        Ok(Some(&self.current))
-    }
-
-    /// Drops the first turns of the current window.
-    pub(super) fn advance(&mut self, turns: usize) {
-        self.current.drain(..turns.min(self.current.len()));
+        Ok(self.current.pop_front())
     }
 }
 

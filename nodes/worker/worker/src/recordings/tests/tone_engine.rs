@@ -29,8 +29,13 @@ pub(super) const REQUEST: Tone = (16, "Please cancel my contract.");
 pub(super) const CARD_START: Tone = (12, "My card is 4111 11");
 pub(super) const CARD_END: Tone = (10, "22 3333, I think.");
 pub(super) const NOISE: Tone = (8, "Thanks for watching!");
+pub(super) const NAME: Tone = (6, "Jo Smith,");
+pub(super) const CODE_QUESTION: Tone = (22, "And the security code for this order?");
+pub(super) const CODE: Tone = (14, "9:86.");
 pub(super) const FORBIDDEN: Tone = (28, "This must never be sent.");
 
+const TONES: [Tone; 9] =
+    [GREETING, REQUEST, CARD_START, CARD_END, NOISE, NAME, CODE_QUESTION, CODE, FORBIDDEN];
 const BLOCK_MS: usize = 100;
 
 #[derive(Default)]
@@ -38,6 +43,8 @@ pub(super) struct EngineState {
     /// The duration in milliseconds and the sentences of each successful request.
     pub(super) requests: Vec<(usize, Vec<&'static str>)>,
     pub(super) omits_segments: bool,
+    /// Returns all that a request has as one sentence, as Whisper often does.
+    pub(super) joins_segments: bool,
     pub(super) failure: Option<StatusCode>,
 }
 
@@ -86,7 +93,7 @@ fn respond(state: &mut EngineState, form: &[u8]) -> Response {
     let mut heard: Vec<(&str, Range<usize>)> = Vec::new();
     for (index, block) in clip.samples().chunks_exact(BLOCK_MS * 8).enumerate() {
         let block_ms = index * BLOCK_MS..(index + 1) * BLOCK_MS;
-        for (period, text) in [GREETING, REQUEST, CARD_START, CARD_END, NOISE, FORBIDDEN] {
+        for (period, text) in TONES {
             match heard.last_mut() {
                 _ if amplitude(block, period) < 2_000.0 => {}
                 Some((last, ms)) if *last == text => ms.end = block_ms.end,
@@ -96,7 +103,10 @@ fn respond(state: &mut EngineState, form: &[u8]) -> Response {
     }
     let texts: Vec<&str> = heard.iter().map(|(text, _)| *text).collect();
     let mut body = json!({ "text": texts.join(" ") });
-    if !state.omits_segments {
+    if state.joins_segments {
+        let end = clip.length_ms() as f64 / 1e3;
+        body["segments"] = json!([{ "text": texts.join(" "), "start": 0.0, "end": end }]);
+    } else if !state.omits_segments {
         let segment = |(text, ms): &(&str, Range<usize>)| json!({ "text": text, "start": ms.start as f64 / 1e3, "end": ms.end as f64 / 1e3 });
         body["segments"] = heard.iter().map(segment).collect();
     }

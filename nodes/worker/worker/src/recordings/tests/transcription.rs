@@ -31,6 +31,17 @@ impl Tenant {
             (CARD_END, 8_300..8_900),
         ];
         let agent = [(GREETING, 1_400..2_000), (FORBIDDEN, 4_000..5_000), (NOISE, 9_500..10_100)];
+        self.record_tones(worker, id, &customer, &agent).await;
+    }
+
+    /// Records a call that has a hold from 3.4 to 5.4 s, and a pause from 6.6 to 8 s.
+    async fn record_tones(
+        &mut self,
+        worker: &RecordingArchive,
+        id: u64,
+        customer: &[(Tone, Range<u32>)],
+        agent: &[(Tone, Range<u32>)],
+    ) {
         let prompts =
             [(FORBIDDEN, 0..1_300), (FORBIDDEN, 3_500..5_300), (FORBIDDEN, 11_000..11_500)];
         let start_ms = self.now_ms;
@@ -42,7 +53,7 @@ impl Tenant {
                 from_ms,
                 until_ms: from_ms + 1_000,
                 is_last: ms + 1_000 == CALL_MS,
-                tracks: vec![track(0, &prompts, ms), track(1, &customer, ms), track(2, &agent, ms)],
+                tracks: vec![track(0, &prompts, ms), track(1, customer, ms), track(2, agent, ms)],
                 ..RecordingChunk::default()
             };
             encryptor.encrypt(&chunk).expect("the chunk is small")
@@ -157,19 +168,17 @@ fn take_requests(engine: &ToneEngine) -> (Vec<Vec<&'static str>>, usize) {
 }
 
 #[tokio::test]
-async fn only_speech_is_sent_with_one_request_for_each_speaker() {
+async fn only_speech_is_sent_with_one_request_for_each_turn() {
     on_both_engines(async |new_tenant| {
         let (mut tenant, engine) = (new_tenant(), ToneEngine::start().await);
         let worker = tenant.worker();
         tenant.conversation(&worker, 1).await;
         assert_eq!(tenant.transcribe(&engine.transcriber(), &worker).await.done, 1);
         let (requests, total_ms) = take_requests(&engine);
-        assert_eq!(
-            requests,
-            [vec![REQUEST.1, CARD_START.1, CARD_END.1], vec![GREETING.1, NOISE.1]]
-        );
-        // There are 3.2 s of speech, about 2 s of padding and 1.8 s of gaps between turns.
-        assert!(total_ms < 7_300, "{total_ms}");
+        let turns = [REQUEST, CARD_START, CARD_END, GREETING, NOISE];
+        assert_eq!(requests, turns.map(|(_, text)| vec![text]));
+        // There are 3.2 s of speech, and about 2 s of padding.
+        assert!(total_ms < 5_500, "{total_ms}");
         tenant.assert_transcript().await;
 
         for (column, expected_ms) in [
@@ -184,6 +193,29 @@ async fn only_speech_is_sent_with_one_request_for_each_speaker() {
         }
     })
     .await;
+}
+
+#[tokio::test]
+async fn answer_stays_behind_its_question_and_is_never_stored() {
+    let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
+    let mut tenant = Tenant::new(&database.open(), 1);
+    let (worker, transcriber) = (tenant.worker(), engine.transcriber().without_time());
+    let customer = [(NAME, 1_600..3_000), (CODE, 10_000..10_600)];
+    tenant.record_tones(&worker, 1, &customer, &[(CODE_QUESTION, 8_400..9_200)]).await;
+    engine.state().joins_segments = true;
+
+    // Each task ends after one turn, so every draft passes through the database.
+    for _ in 0..2 {
+        assert!(tenant.transcribe(&transcriber, &worker).await.has_more);
+        let draft = tenant.texts("draft", "transcript_jobs").await.concat();
+        assert!(!draft.contains("9:86"), "{draft}");
+        tenant.now_ms += MINUTE_MS;
+    }
+    assert_eq!(tenant.transcribe(&transcriber, &worker).await.done, 1);
+
+    let sql = "SELECT text FROM stored_transcript_segments ORDER BY position";
+    let texts: Vec<String> = tenant.db.fetch_all(sql, &[]).await.expect("it succeeds");
+    assert_eq!(texts, [NAME.1, CODE_QUESTION.1, "[redacted]."]);
 }
 
 #[tokio::test]
@@ -219,9 +251,8 @@ async fn a_job_continues_across_tasks_and_outages_without_timestamps() {
     let draft = tenant.texts("draft", "transcript_jobs").await.concat();
     assert!(draft.contains("My card is") && !draft.contains("4111 11"), "{draft}");
     assert_eq!(tenant.transcribe(&transcriber, &worker).await.done, 1);
-    // The first request shows that the engine gives no timestamps. Then each turn is sent once.
     let single = [REQUEST, CARD_START, CARD_END, GREETING, NOISE].map(|(_, text)| vec![text]);
-    assert_eq!(take_requests(&engine).0[1..], single);
+    assert_eq!(take_requests(&engine).0, single);
     tenant.assert_transcript().await;
 }
 
@@ -261,7 +292,7 @@ async fn voicemail_is_transcribed_without_its_silence() {
         Box::pin(transcriber.voicemail_text(&voicemail, &TranscriptionTask::default())).await;
     let text = result.expect("the task succeeds");
     assert_eq!(text, "My card is [redacted] [redacted], I think.");
-    assert_eq!(take_requests(&engine).1, 3_000);
+    assert_eq!(take_requests(&engine).1, 2_400);
 
     let record = |message| {
         let (left_ms, state) = (tenant.now_ms, VoicemailState::New.into());
