@@ -1,12 +1,19 @@
 //! Sets up logging to stderr, filtered by `CORDBOARD_LOG`. While tracing is on, a line that belongs
 //! to a trace has the field `trace_id`.
+//!
+//! The lines pass through a [`LogQueue`], so a process must call [`flush_log`] before it exits.
 
-use std::fmt;
+use std::{
+    fmt,
+    io::{self, Write},
+    sync::OnceLock,
+    thread,
+};
 
 use clap::ValueEnum;
 use spans::{Span, SpanContext};
 use tracing::{
-    Event, Subscriber,
+    Event, Level, Metadata, Subscriber,
     field::{Field, Visit},
 };
 use tracing_subscriber::{
@@ -16,6 +23,12 @@ use tracing_subscriber::{
     util::SubscriberInitExt as _,
 };
 
+use crate::log_queue::LogQueue;
+
+static QUEUE: LogQueue = LogQueue::new();
+/// True once a thread writes [`QUEUE`] to stderr. Commands that do not log have no such thread.
+static HAS_WRITER: OnceLock<bool> = OnceLock::new();
+
 /// The format of log lines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
@@ -24,6 +37,12 @@ pub enum LogFormat {
     Text,
     /// One JSON object per line, for log collectors.
     Json,
+}
+
+/// Writes to stderr through the queue. Each write is one line.
+#[derive(Clone, Copy)]
+struct QueuedStderr {
+    is_error: bool,
 }
 
 /// Adds `trace_id` to the lines of another formatter.
@@ -40,7 +59,60 @@ pub fn init_log(format: LogFormat) {
     // message. html5ever would log a warning for each misplaced element of an e-mail.
     let filter = EnvFilter::try_from_env("CORDBOARD_LOG")
         .unwrap_or_else(|_| EnvFilter::new("info,raft_engine=error,html5ever=off"));
-    let _ = build_subscriber(format, filter, std::io::stderr).try_init();
+    let _ = build_subscriber(format, filter, QueuedStderr { is_error: false }).try_init();
+
+    HAS_WRITER.get_or_init(|| {
+        let write = || QUEUE.write_to(io::stderr(), report_loss);
+        thread::Builder::new().name("log".to_owned()).spawn::<_, ()>(write).is_ok()
+    });
+}
+
+/// Prints a message like `eprintln!`, but after the queued log lines and without blocking.
+pub fn print_error(message: fmt::Arguments<'_>) {
+    let _ = QueuedStderr { is_error: true }.write_all(format!("{message}\n").as_bytes());
+}
+
+/// Waits until the queued lines have been written. It gives up after a second if stderr is blocked.
+pub fn flush_log() {
+    QUEUE.flush();
+}
+
+/// Counts the lines that have not reached stderr.
+pub(crate) fn dropped_lines() -> u64 {
+    QUEUE.dropped()
+}
+
+fn report_loss(dropped: u64) {
+    tracing::warn!(
+        dropped,
+        "dropped log lines because standard error did not take them; check the log collector"
+    );
+}
+
+impl MakeWriter<'_> for QueuedStderr {
+    type Writer = Self;
+
+    fn make_writer(&self) -> Self {
+        *self
+    }
+
+    fn make_writer_for(&self, metadata: &Metadata<'_>) -> Self {
+        Self { is_error: *metadata.level() == Level::ERROR }
+    }
+}
+
+impl Write for QueuedStderr {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        if HAS_WRITER.get() != Some(&true) {
+            return io::stderr().write(line);
+        }
+        QUEUE.push(line, self.is_error);
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 fn build_subscriber<W>(
@@ -116,10 +188,7 @@ impl Visit for CallField {
 
 #[cfg(test)]
 mod tests {
-    use std::{
-        io::{self, Write},
-        sync::{Arc, Mutex},
-    };
+    use std::sync::{Arc, Mutex};
 
     use super::*;
 

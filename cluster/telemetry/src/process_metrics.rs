@@ -1,4 +1,5 @@
-//! Reports this process's resource usage under the standard Prometheus metric names.
+//! Reports this process's resource usage under the standard Prometheus metric names, and the
+//! log lines that it has dropped.
 
 use std::{
     fmt, fs,
@@ -82,7 +83,10 @@ impl Collector for ProcessMetrics {
                 &ConstGauge::new(max_files),
             )?;
         }
-        Ok(())
+
+        let help = "Log lines that were dropped because standard error was blocked or closed.";
+        let dropped = ConstCounter::new(crate::log::dropped_lines());
+        encode_metric("cordboard_log_lines_dropped", help, None, &dropped)
     }
 }
 

@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     fs,
     net::SocketAddr,
+    os::fd::OwnedFd,
     path::PathBuf,
     process::{Child, Command, Stdio},
     time::Duration,
@@ -84,7 +85,11 @@ impl ClusterProcess {
 
     /// Starts the stopped process, and does not wait until it is ready.
     pub fn start(&mut self) -> anyhow::Result<()> {
-        let log = fs::File::options().append(true).open(&self.log)?;
+        self.start_with_log(fs::File::options().append(true).open(&self.log)?.into())
+    }
+
+    /// Like [`Self::start`], with another destination for the process's output.
+    pub fn start_with_log(&mut self, log: OwnedFd) -> anyhow::Result<()> {
         let mut command = Command::new(&self.program);
         command.args(&self.arguments).envs(&self.environment);
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);

@@ -5,6 +5,7 @@ use cluster::RaftStoreError;
 /// Exits the process after a disk failure, so that unflushed data is never acknowledged.
 pub(crate) fn exit_on_disk_failure(error: &RaftStoreError) {
     tracing::error!(%error, "the disk failed; stopping this node so that the cluster can continue without it");
+    telemetry::flush_log();
     std::process::exit(EXIT_DISK_FAILED);
 }
 

@@ -18,11 +18,16 @@ mod recording_key_command;
 mod renamed_flags;
 mod volume_expansion;
 
-use std::{process::ExitCode, time::Duration};
+use std::{
+    backtrace::{Backtrace, BacktraceStatus},
+    panic::PanicHookInfo,
+    process::ExitCode,
+    time::Duration,
+};
 
 use clap::error::ErrorKind;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use telemetry::{ServiceInstance, SpanExport};
+use telemetry::{ServiceInstance, SpanExport, flush_log, print_error};
 use tokio::{
     runtime::{Builder, Handle},
     task::LocalSet,
@@ -118,19 +123,16 @@ fn main() -> ExitCode {
             run_async(1, || dev_cluster::run_dev(args, hooks))
         }
     };
+
+    if let Err(error) = &outcome {
+        print_error(format_args!("cordboard: {error:#}"));
+    }
+    flush_log();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("cordboard: {error:#}");
-            if node::is_refusal(&error) {
-                return ExitCode::from(node::EXIT_REFUSED);
-            }
-            if node::is_disk_failure(&error) {
-                ExitCode::from(node::EXIT_DISK_FAILED as u8)
-            } else {
-                ExitCode::FAILURE
-            }
-        }
+        Err(error) if node::is_refusal(&error) => ExitCode::from(node::EXIT_REFUSED),
+        Err(error) if node::is_disk_failure(&error) => ExitCode::from(node::EXIT_DISK_FAILED as u8),
+        Err(_) => ExitCode::FAILURE,
     }
 }
 
@@ -198,20 +200,32 @@ fn run_import_parser() -> anyhow::Result<()> {
 ///
 /// If a disk failure caused the panic, the process says so and exits with `EXIT_DISK_FAILED`.
 fn exit_on_panic() {
-    let report = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |panic| {
-        report(panic);
+    std::panic::set_hook(Box::new(|panic| {
+        print_panic(panic);
         if node::is_tenant_panic() || worker::is_parser_panic() {
             return;
         }
         if node::is_disk_panic(panic) {
-            eprintln!(
+            print_error(format_args!(
                 "cordboard: the disk failed, so this node is stopping; check the disk before you restart the node"
-            );
+            ));
+            flush_log();
             std::process::exit(node::EXIT_DISK_FAILED);
         }
+        flush_log();
         std::process::abort();
     }));
+}
+
+/// Prints what the default hook does, which would block on a full pipe.
+fn print_panic(panic: &PanicHookInfo<'_>) {
+    let thread = std::thread::current();
+    print_error(format_args!("thread '{}' {panic}", thread.name().unwrap_or("<unnamed>")));
+
+    let backtrace = Backtrace::capture();
+    if backtrace.status() == BacktraceStatus::Captured {
+        print_error(format_args!("stack backtrace:\n{backtrace}"));
+    }
 }
 
 /// Runs `work` on the main thread, and the tasks that it spawns on `threads` other threads.
@@ -234,7 +248,7 @@ fn raise_open_files_limit() {
         if soft < hard { setrlimit(Resource::RLIMIT_NOFILE, hard, hard) } else { Ok(()) }
     });
     if let Err(error) = raised {
-        eprintln!("cordboard: cannot raise the open files limit: {error}");
+        tracing::warn!(%error, "cannot raise the open files limit");
     }
 }
 

@@ -140,6 +140,7 @@ fn page() -> String {
             &node,
             "cordboard_certificate_",
         ),
+        ("Log", "Every process reports this metric.", &node, "cordboard_log_"),
         (
             "Process",
             "Nodes, gateways, workers and the desk web application all report the standard Prometheus `process_*` metrics.",

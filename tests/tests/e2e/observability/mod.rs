@@ -1,5 +1,6 @@
 //! Tests metrics, health checks, traces, dashboards and alerts.
 
+mod blocked_log;
 mod call_tracing;
 mod dependency_health;
 mod grafana_dashboards;
