@@ -3,6 +3,7 @@
 
 mod grpc_transport;
 mod http_transport;
+mod retry;
 
 use std::time::Duration;
 
@@ -11,8 +12,9 @@ use opentelemetry_proto::tonic::{
     collector::trace::v1::ExportTraceServiceRequest, trace::v1::ResourceSpans,
 };
 use percent_encoding::percent_decode_str;
+use tokio::time::sleep;
 
-use self::{grpc_transport::GrpcTransport, http_transport::HttpTransport};
+use self::{grpc_transport::GrpcTransport, http_transport::HttpTransport, retry::Backoff};
 use crate::trace_exporter::EnvLookup;
 
 /// Timeout for connecting to the collector.
@@ -57,6 +59,8 @@ struct ExportError {
     message: String,
     /// See <https://opentelemetry.io/docs/specs/otlp/#failures>.
     is_retryable: bool,
+    /// How long the collector has asked its clients to wait.
+    retry_after: Option<Duration>,
 }
 
 impl OtlpClient {
@@ -79,12 +83,29 @@ impl OtlpClient {
         Ok(Some(Self { transport, last_export_ok: true }))
     }
 
-    /// Exports spans without retrying. Returns false if the collector is temporarily unavailable.
-    pub(crate) async fn export(&mut self, resource_spans: Vec<ResourceSpans>) -> bool {
+    /// Exports spans, and repeats the request while the collector is temporarily unavailable. The
+    /// caller's further spans wait in its bounded queue meanwhile.
+    pub(crate) async fn export(&mut self, resource_spans: Vec<ResourceSpans>) {
         let request = ExportTraceServiceRequest { resource_spans };
+        let mut backoff = Backoff::start();
+        while let Err(error) = self.send(&request).await {
+            if !error.is_retryable {
+                return;
+            }
+            let Some(delay) = backoff.next_delay(error.retry_after) else {
+                return tracing::warn!(
+                    error = error.message,
+                    "dropped a batch of spans that the OTLP collector kept refusing"
+                );
+            };
+            sleep(delay).await;
+        }
+    }
+
+    async fn send(&mut self, request: &ExportTraceServiceRequest) -> Result<(), ExportError> {
         let result = match &mut self.transport {
-            Transport::Grpc(transport) => transport.export(request).await,
-            Transport::Http(transport) => transport.export(&request).await,
+            Transport::Grpc(transport) => transport.export(request.clone()).await,
+            Transport::Http(transport) => transport.export(request).await,
         };
 
         match &result {
@@ -99,7 +120,7 @@ impl OtlpClient {
             _ => {}
         }
         self.last_export_ok = result.is_ok();
-        result.err().is_none_or(|error| !error.is_retryable)
+        result
     }
 }
 

@@ -81,24 +81,20 @@ async fn export_until_stopped(
     settings: BatchSettings,
     mut stopped: oneshot::Receiver<()>,
 ) {
-    let (mut batch, mut is_stopping) = (Vec::new(), false);
+    let mut is_stopping = false;
     while !is_stopping {
         is_stopping = tokio::select! {
             () = sleep(settings.delay) => false,
             _ = &mut stopped => true,
         };
 
-        // During an outage, the batch is kept and the queue fills up behind it.
-        if batch.is_empty() {
-            batch = spans::take_finished(settings.batch_max);
-        }
-        if batch.is_empty() || !exporter.is_collector_reachable().await {
-            continue;
-        }
-        while !batch.is_empty() {
-            let is_full = batch.len() == settings.batch_max;
-            if exporter.export_own(std::mem::take(&mut batch)).await && is_full {
-                batch = spans::take_finished(settings.batch_max);
+        // During an outage, one batch is retried and the queue fills up behind it.
+        let mut has_more = true;
+        while has_more {
+            let batch = spans::take_finished(settings.batch_max);
+            has_more = batch.len() == settings.batch_max;
+            if !batch.is_empty() {
+                exporter.export_own(batch).await;
             }
         }
 

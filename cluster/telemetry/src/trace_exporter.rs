@@ -126,14 +126,9 @@ impl TraceExporter {
         self.sampler
     }
 
-    /// Returns whether the collector is reachable. Checking this before gathering spans avoids
-    /// losing them during an outage.
-    pub async fn is_collector_reachable(&mut self) -> bool {
-        self.collector.export(Vec::new()).await
-    }
-
     /// Sends spans to the OTLP collector, grouped by the process that produced them. The call ID
-    /// beside each span determines which trace the span belongs to.
+    /// beside each span determines which trace the span belongs to. During an outage of the
+    /// collector, it retries for minutes.
     pub async fn export(
         &mut self,
         spans_by_process: BTreeMap<ServiceInstance, Vec<(u64, TraceSpan)>>,
@@ -147,12 +142,11 @@ impl TraceExporter {
         self.collector.export(all).await;
     }
 
-    /// Sends spans of this process, each with its trace ID. Returns false if the collector is
-    /// temporarily unavailable.
-    pub(crate) async fn export_own(&mut self, spans: Vec<(u128, TraceSpan)>) -> bool {
+    /// Sends spans of this process, each with its trace ID.
+    pub(crate) async fn export_own(&mut self, spans: Vec<(u128, TraceSpan)>) {
         let process = self.local_process.clone();
         let own = self.build_resource_spans(&process, spans.into_iter());
-        self.collector.export(vec![own]).await
+        self.collector.export(vec![own]).await;
     }
 
     fn build_resource_spans(

@@ -31,9 +31,6 @@ pub(crate) fn start_exporter(
     let export_task = async move {
         let mut batch = Vec::new();
         while refusals.recv_many(&mut batch, SPAN_QUEUE_MAX).await > 0 {
-            while !traces.is_collector_reachable().await {
-                sleep(EXPORT_INTERVAL).await;
-            }
             traces.export(BTreeMap::from([(process.clone(), std::mem::take(&mut batch))])).await;
             sleep(EXPORT_INTERVAL).await;
         }

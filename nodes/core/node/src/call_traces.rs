@@ -350,7 +350,7 @@ impl CallTraceExporter {
                 () = sleep(EXPORT_INTERVAL) => {}
                 () = shared.stopping.notified() => {}
             }
-            while self.traces.is_any_due(now_us()) && self.exporter.is_collector_reachable().await {
+            while self.traces.is_any_due(now_us()) {
                 let ended = self.traces.take_due(now_us());
                 if !ended.is_empty() {
                     let reported = self
