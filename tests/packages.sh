@@ -8,6 +8,8 @@ wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:ipro
     chromium-headless-shell:chromium-headless-shell)
 # multimon-ng tries to read DTMF from call recordings, and SoX applies the codecs of mobile phones.
 wanted+=(multimon-ng:multimon-ng sox:sox)
+# `cordctl doctor` must recognise a connection pooler in transaction mode.
+wanted+=(/usr/sbin/pgbouncer:pgbouncer)
 # The replication benchmark compares Cordboard with etcd.
 [ "${1:-}" = etcd ] && wanted+=(etcd:etcd-server etcdctl:etcd-client)
 # The media benchmark compares Cordboard with rtpengine.

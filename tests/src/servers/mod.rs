@@ -4,6 +4,7 @@ pub mod mail_servers;
 pub mod mock_crm;
 pub mod nat_router;
 pub mod otlp_receiver;
+pub mod pgbouncer;
 pub mod prometheus_server;
 pub mod s3_server;
 pub mod sms_carrier;

@@ -157,6 +157,28 @@ impl Database {
         tx.commit().await
     }
 
+    /// Fails if a connection pooler lets connections share a session, which breaks prepared
+    /// statements and session settings only now and then.
+    #[async_macros::boxed]
+    pub async fn check_sessions(&self) -> Result<(), Error> {
+        const SESSION: &str = "SELECT pg_backend_pid()::bigint";
+        if self.dialect != Dialect::Postgres {
+            return Ok(());
+        }
+
+        // Such a pooler gives the second connection the session that the first has just used, or
+        // else the first one another session next time.
+        let mut second = self.readers.get().await?;
+        let mut first = self.status_reader.get().await?;
+        let own: Vec<i64> = first.fetch_all(SESSION, &[]).await?;
+        let other: Vec<i64> = second.fetch_all(SESSION, &[]).await?;
+        let mut is_shared = own == other;
+        for _ in 0..2 {
+            is_shared |= first.fetch_all::<i64>(SESSION, &[]).await? != own;
+        }
+        if is_shared { Err(Error::transaction_pooling()) } else { Ok(()) }
+    }
+
     /// Runs a SELECT statement on a read connection, and returns its rows without decoding them.
     #[async_macros::boxed]
     pub async fn query(&self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {

@@ -58,6 +58,12 @@ impl Error {
         Self::Unavailable("the server is a standby or read-only".into())
     }
 
+    pub(crate) fn transaction_pooling() -> Self {
+        let reason = "a connection pooler in transaction or statement mode shares its sessions; \
+                      use session mode (in PgBouncer, pool_mode = session), or connect directly";
+        Self::Misconfigured(reason.into())
+    }
+
     /// Returns the error for a background task that was aborted.
     pub(crate) fn stopping() -> Self {
         Self::Unavailable("the worker is stopping".into())

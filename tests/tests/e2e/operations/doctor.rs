@@ -22,6 +22,7 @@ use tests::{
         fake_clock::FakeClock,
     },
     servers::{
+        pgbouncer::PgBouncer,
         stt_server::{SttReply, SttServer},
         third_party_servers::SmtpTestServer,
     },
@@ -214,6 +215,25 @@ fn process_with_another_store_key_database_or_clock_is_named() -> anyhow::Result
         ensure!(message.contains(cause), "{gateway}: {message}");
     }
     Ok(())
+}
+
+#[test]
+fn pooler_passes_in_session_mode_and_is_named_in_transaction_mode() -> anyhow::Result<()> {
+    let (ports, database) = (Arc::new(ReservedPortRange::reserve()?), TestDatabase::postgres());
+    let port = ports.next_port()?;
+    let pooler = PgBouncer::start(database.url(), port, "session")?;
+    let mut options = DevClusterOptions::one_node("kind: Queue\nname: support\n");
+    options.dev_flags = vec![format!("--database={}", pooler.url())];
+    let cluster = DevCluster::start_on(ports, options)?;
+    let checks = expect_findings(&cluster, &[])?;
+    ensure!(!message_of(&checks, "ok database worker w1").is_empty(), "{checks:#?}");
+
+    drop(pooler);
+    let _pooler = PgBouncer::start(database.url(), port, "transaction")?;
+    wait_for_command("the pooler's mode is named", || {
+        let checks = doctor(&cluster).ok()?;
+        message_of(&checks, "failed database worker w1").contains("session mode").then_some(())
+    })
 }
 
 #[test]

@@ -23,9 +23,10 @@ use crate::{
 /// Check that every node, gateway and worker can use what it is configured for.
 ///
 /// The processes write to and read from the stores, and try the database, the master key, the speech
-/// engines, the SMTP server and the trunks. Their clocks and certificates are checked too. No call
-/// is placed and no message is sent. The checks take at most 35 seconds; --timeout limits only the
-/// search for a node. cordctl exits with code 1 if a check fails.
+/// engines, the SMTP server and the trunks. Their clocks and certificates are checked too, and the
+/// failures that `cordctl status` shows are repeated. No call is placed and no message is sent. The
+/// checks take at most 35 seconds; --timeout limits only the search for a node.
+/// cordctl exits with code 1 if a check fails.
 ///
 /// JSON output is an object with these fields:
 ///
@@ -50,6 +51,8 @@ cordctl doctor --strict -o json                         # in a deployment pipeli
 
 /// The time for the results. It exceeds the sum of the node's own time limits.
 const RESULTS_TIMEOUT: Duration = Duration::from_secs(45);
+/// A dependency that has not been used for this long may have been repaired since it failed.
+const RECENT_USE_MS: u64 = 60_000;
 
 impl_to_json! { CheckResult as it =>
     check, target: Nullable, process: Nullable, status = status_name(it.status()), message,
@@ -64,7 +67,9 @@ pub(crate) async fn run(
     let mut checks = fetch(cluster).await?;
     // If the cluster cannot report its status, the checks already say why.
     if let Ok(status) = status_command::fetch(cluster).await {
-        checks.extend(status.dependencies.iter().filter_map(tenant_dependency_warning));
+        let known = status.dependencies.iter().filter_map(|it| known_failure(it, status.at_ms));
+        let missed: Vec<_> = known.filter(|failure| !is_reported(failure, &checks)).collect();
+        checks.extend(missed);
     }
 
     let count = |status| checks.iter().filter(|check| check.status() == status).count();
@@ -130,32 +135,47 @@ fn is_unknown_method(status: &Status) -> bool {
             && status.message().ends_with("(allowed roles: none)"))
 }
 
-/// Reports a tenant's dependency whose latest uses have failed, or a mailbox that is not in use. The
-/// checks do not contact those, because a request could have an effect in the tenant's systems.
-fn tenant_dependency_warning(status: &DependencyStatus) -> Option<CheckResult> {
+/// Reports a dependency whose latest uses have failed, or a mailbox that is not in use. The checks do
+/// not contact the tenants' systems, and a small probe can pass where real uses fail, as on a full disk.
+fn known_failure(status: &DependencyStatus, now_ms: u64) -> Option<CheckResult> {
     let kind = DependencyKind::from_label(&status.kind)?;
+    let check = Check::Dependency(kind);
     let declaration = kind.declaration();
     let is_mail_server = matches!(kind, DependencyKind::InboxImap | DependencyKind::InboxSmtp);
 
-    let (message, remedy) = match status.state() {
-        state @ (DependencyState::Down | DependencyState::Degraded)
-            if declaration.is_per_tenant =>
-        {
-            (
-                format!("{} in its latest uses: {}", state_name(state), status.error),
-                declaration.remedy,
-            )
+    let result = match status.state() {
+        state @ (DependencyState::Down | DependencyState::Degraded) => {
+            let message = format!("{} in its latest uses: {}", state_name(state), status.error);
+            let is_failing_now = status.failing_since_ms != 0
+                && now_ms.saturating_sub(status.used_at_ms) < RECENT_USE_MS;
+            match is_failing_now && !declaration.is_per_tenant {
+                true => check.failed(message, declaration.remedy),
+                false => check.warning(message, declaration.remedy),
+            }
         }
         // A worker logs in to these within seconds, even if there is no mail.
         DependencyState::Unknown if is_mail_server => {
             let remedy = "Unless the Inbox is only seconds old, check that a worker with --database \
                           and --recording-store is connected.";
-            ("no worker has tried to log in".to_owned(), remedy)
+            check.warning("no worker has tried to log in", remedy)
         }
         _ => return None,
     };
-    let target = format!("{}/{}", status.tenant_name, status.name);
-    Some(CheckResult { target, ..Check::Dependency(kind).warning(message, remedy) })
+
+    let target = match declaration.is_per_tenant {
+        true => format!("{}/{}", status.tenant_name, status.name),
+        false => status.name.clone(),
+    };
+    Some(CheckResult { target, process: status.processes.join(", "), ..result })
+}
+
+/// Returns true if a check of the same dependency has a result that is at least as bad.
+fn is_reported(failure: &CheckResult, checks: &[CheckResult]) -> bool {
+    checks.iter().any(|it| {
+        it.check == failure.check
+            && (it.target.is_empty() || it.target == failure.target)
+            && it.status() >= failure.status()
+    })
 }
 
 fn draw(page: &mut TextOutputBuffer, checks: &[CheckResult]) {
@@ -201,23 +221,64 @@ const fn status_name(status: CheckStatus) -> &'static str {
 mod tests {
     use super::*;
 
+    fn failure(kind: &str, state: DependencyState, failing_since_ms: u64) -> Option<CheckResult> {
+        failure_at(0, kind, state, failing_since_ms)
+    }
+
+    fn failure_at(
+        now_ms: u64,
+        kind: &str,
+        state: DependencyState,
+        failing_since_ms: u64,
+    ) -> Option<CheckResult> {
+        let status = DependencyStatus {
+            kind: kind.into(),
+            tenant_name: "acme".into(),
+            name: "crm".into(),
+            state: state.into(),
+            error: "the disk is full".into(),
+            failing_since_ms,
+            ..DependencyStatus::default()
+        };
+        known_failure(&status, now_ms)
+    }
+
     #[test]
-    fn only_a_failing_dependency_of_a_tenant_or_an_unused_mailbox_adds_a_warning() {
-        let warning = |kind: &str, state: DependencyState| {
-            tenant_dependency_warning(&DependencyStatus {
-                kind: kind.into(),
-                tenant_name: "acme".into(),
-                name: "crm".into(),
-                state: state.into(),
-                ..DependencyStatus::default()
-            })
+    fn every_failure_in_the_status_is_repeated() {
+        for declaration in DependencyKind::ALL.iter().map(|kind| kind.declaration()) {
+            let expected = match declaration.is_per_tenant {
+                true => (CheckStatus::Warning, "acme/crm"),
+                false => (CheckStatus::Failed, "crm"),
+            };
+            for state in [DependencyState::Down, DependencyState::Degraded] {
+                let result = failure(declaration.label, state, 1).expect("it is reported");
+                assert_eq!((result.status(), result.target.as_str()), expected);
+                assert!(result.message.ends_with("the disk is full"), "{result:?}");
+            }
+
+            let intermittent = failure(declaration.label, DependencyState::Degraded, 0);
+            assert_eq!(intermittent.map(|it| it.status()), Some(CheckStatus::Warning));
+            let old = failure_at(RECENT_USE_MS, declaration.label, DependencyState::Down, 1);
+            assert_eq!(old.map(|it| it.status()), Some(CheckStatus::Warning));
+            assert_eq!(failure(declaration.label, DependencyState::Up, 0), None);
+        }
+
+        assert_eq!(failure("webhook", DependencyState::Unknown, 0), None);
+        assert!(failure("inbox_imap", DependencyState::Unknown, 0).is_some());
+        assert_eq!(failure("of_a_later_release", DependencyState::Down, 1), None);
+    }
+
+    #[test]
+    fn only_a_failed_check_of_the_same_dependency_replaces_a_known_failure() {
+        let known = failure("trunk", DependencyState::Down, 1).expect("it is reported");
+        let check = Check::Dependency(DependencyKind::Trunk);
+        let is_replaced_by = |target: &str, result| {
+            is_reported(&known, &[CheckResult { target: target.into(), ..result }])
         };
 
-        let down = warning("webhook", DependencyState::Down).expect("the webhook is reported");
-        assert_eq!((down.status(), down.target.as_str()), (CheckStatus::Warning, "acme/crm"));
-        assert_eq!(warning("webhook", DependencyState::Unknown), None);
-        assert!(warning("inbox_imap", DependencyState::Unknown).is_some());
-        assert_eq!(warning("smtp", DependencyState::Down), None);
-        assert_eq!(warning("of_a_later_release", DependencyState::Down), None);
+        assert!(is_replaced_by("crm", check.failed("no answer", "Check it.")));
+        assert!(!is_replaced_by("other", check.failed("no answer", "Check it.")));
+        assert!(!is_replaced_by("crm", check.warning("one host is down", "Check it.")));
+        assert!(!is_replaced_by("crm", check.ok("answers")));
     }
 }

@@ -241,6 +241,12 @@ fn to_error(error: &tokio_postgres::Error) -> Error {
         _ if *state == SqlState::INSUFFICIENT_PRIVILEGE => {
             Error::Misconfigured(format!("{message}; the worker's role must own the database"))
         }
+        // A prepared statement is missing or exists already only in another client's session.
+        _ if *state == SqlState::INVALID_SQL_STATEMENT_NAME
+            || *state == SqlState::DUPLICATE_PSTATEMENT =>
+        {
+            Error::transaction_pooling()
+        }
         // The login was rejected, or the database or schema does not exist.
         "28" | "3D" | "3F" => Error::Misconfigured(format!("{message}; check the database URL")),
         // Connection failures, a read-only server, deadlocks, a lack of resources, lock timeouts,

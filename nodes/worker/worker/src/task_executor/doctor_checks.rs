@@ -72,6 +72,7 @@ impl TaskExecutor {
                 ));
             }
 
+            database.check_sessions().await.map_err(|error| error.to_string())?;
             database.check_write().await.map_err(|error| error.to_string())?;
             Ok(match database.dialect() {
                 Dialect::Sqlite => "committed a transaction in SQLite".to_owned(),
