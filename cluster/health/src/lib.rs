@@ -5,6 +5,7 @@
 //! - Each process records the outcomes of its uses in a [`HealthTracker`], and sends the tracker's
 //!   report to every node.
 //! - A node [merges](merge) the observations of all processes into one state per dependency.
+//! - The [`Usability`] of a worker's dependencies decides which tasks it gets.
 //! - [`checks`] has what the processes share for the active checks of `cordctl doctor`.
 
 pub mod checks;
@@ -14,7 +15,9 @@ mod kinds;
 mod observation;
 mod states;
 mod tracker;
+mod usability;
 
 pub use kinds::{Declaration, Dependency, DependencyKind};
 pub use states::{merge, state_name, to_local_clock};
 pub use tracker::{DEPENDENCIES_MAX, HealthTracker, REPORT_INTERVAL, TimeoutGuard};
+pub use usability::Usability;

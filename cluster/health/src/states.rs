@@ -109,7 +109,7 @@ pub const fn state_name(state: DependencyState) -> &'static str {
 }
 
 /// Returns true if the latest use succeeded.
-const fn is_successful(observation: &DependencyObservation) -> bool {
+pub(crate) const fn is_successful(observation: &DependencyObservation) -> bool {
     observation.succeeded_at_ms != 0 && observation.failing_since_ms == 0
 }
 

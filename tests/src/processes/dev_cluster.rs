@@ -457,6 +457,16 @@ impl DevCluster {
         id: &str,
         extra_args: &[String],
     ) -> anyhow::Result<ExtraWorkerProcess> {
+        self.start_worker_with_environment(id, extra_args, &[])
+    }
+
+    /// Like [`Self::start_worker`], with additional environment variables.
+    pub fn start_worker_with_environment(
+        &mut self,
+        id: &str,
+        extra_args: &[String],
+        environment: &[(&str, &str)],
+    ) -> anyhow::Result<ExtraWorkerProcess> {
         let node = self.process("n1")?.grpc.to_string();
         let http = SocketAddr::from(([127, 0, 0, 1], self.ports.next_port()?));
         let log_file = fs::File::create(self.dir.path().join(format!("{id}.log")))?;
@@ -476,6 +486,7 @@ impl DevCluster {
         // certificate. Pass them on to the worker.
         command.args(String::from_utf8(cert_output.stdout)?.split_whitespace()).args(extra_args);
         command.env("NO_COLOR", "1").stdin(Stdio::null());
+        command.envs(environment.iter().copied());
         command.stdout(log_file.try_clone()?).stderr(log_file);
         Ok(ExtraWorkerProcess { child: command.spawn()?, http })
     }

@@ -23,8 +23,12 @@ use tokio::task::spawn_blocking;
 
 pub use self::inventory::server_name;
 use crate::{
-    directory::Directory, grpc_metadata::call_with_timeout, monotonic_clock::now_ms,
-    poll_timer::next_poll, shard_router::ShardRouter, task_dispatcher::TaskDispatcher,
+    directory::Directory,
+    grpc_metadata::call_with_timeout,
+    monotonic_clock::now_ms,
+    poll_timer::next_poll,
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerRequirements},
 };
 
 /// How long the report of a gateway or another node counts. It survives two lost repetitions.
@@ -34,6 +38,8 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 const REPORTS_MAX: usize = 512;
 /// The interval at which the export to the history database is checked.
 const EXPORT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval at which the directory's requirements for workers are read.
+const REQUIREMENTS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// This node's view of all dependencies. Clones share the state.
 #[derive(Clone)]
@@ -59,7 +65,11 @@ impl DependencyHealth {
 
     /// Sends this node's observations to the other nodes, until the node stops.
     pub(crate) async fn run(self) {
-        tokio::join!(self.observe_history_export(), self.send_reports());
+        tokio::join!(
+            self.observe_history_export(),
+            self.send_reports(),
+            self.follow_worker_requirements()
+        );
     }
 
     /// Stores the report of a gateway or another node, replacing its previous one.
@@ -154,6 +164,22 @@ impl DependencyHealth {
                 health.retain(|dependency| dependency.kind != DependencyKind::Database);
             }
             was_failing = !error.is_empty();
+        }
+    }
+
+    async fn follow_worker_requirements(&self) {
+        let read = |directory: &Directory| {
+            let newest_keys = directory.recording_keys().filter_map(|(_, it)| it.keys.last());
+            WorkerRequirements {
+                master_keys: newest_keys.map(|key| key.master_key_id.clone()).collect(),
+                language: directory.tenant_language(TenantName::DEFAULT),
+            }
+        };
+        loop {
+            if let Some(requirements) = self.shards.queries().read_local_directory(read).await {
+                self.dispatcher.set_worker_requirements(requirements);
+            }
+            next_poll(REQUIREMENTS_INTERVAL).await;
         }
     }
 

@@ -7,6 +7,8 @@
 //! - A task goes to the capable worker with the fewest unfinished tasks. The embedded worker is
 //!   used only if no separate worker is capable. For text-to-speech, a worker with a configured engine
 //!   comes before all workers that fall back to espeak-ng, so that prompts keep one voice.
+//! - A worker that cannot use what a task needs gets it only if no other worker can. See
+//!   `worker_health`.
 //! - A task fails at once if no capable worker is attached, so that the caller takes its fallback.
 //!   Only speech recognition waits for a worker that has just gone. See `stt_workers`.
 //! - If a worker's stream ends, its repeatable tasks go to another separate worker until their
@@ -24,6 +26,7 @@ mod recording_workers;
 mod stt_workers;
 mod transcription_workers;
 mod tts_workers;
+mod worker_health;
 mod worker_requests;
 mod worker_streams;
 
@@ -39,7 +42,9 @@ use audio::AudioClip;
 use fair_share::{FairSemaphore, Limits};
 use health::HealthTracker;
 use prometheus_client::metrics::gauge::Gauge;
-use proto::v1::{DatabaseContents, Task, TaskPriority, TaskResult, WorkerCapability, node_message};
+use proto::v1::{
+    DatabaseContents, Task, TaskPriority, TaskResult, WorkerCapability, node_message, task::Kind,
+};
 use telemetry::{Span, TraceSpanKind};
 use tokio::{
     sync::oneshot,
@@ -47,12 +52,12 @@ use tokio::{
 };
 
 pub use self::worker_streams::EmbeddedWorkerStream;
-pub(crate) use self::worker_streams::WorkerStreamHandle;
 pub use self::{
     database_workers::DatabaseAttachment, errors::WorkerTaskError, tts_workers::TtsLanguages,
 };
+pub(crate) use self::{worker_health::WorkerRequirements, worker_streams::WorkerStreamHandle};
 use self::{worker_requests::RequestQueues, worker_streams::WorkerStream};
-use crate::idempotent_attempt;
+use crate::{idempotent_attempt, monotonic_clock::now_ms};
 
 /// Maximum number of workers that one task is sent to, in case the task is what crashes them.
 const ATTEMPTS_MAX: usize = 3;
@@ -88,6 +93,7 @@ struct TaskDispatcherState {
     /// The cluster version, or 0 until this node has caught up with the directory.
     cluster_version: u32,
     requests: RequestQueues,
+    requirements: WorkerRequirements,
     /// When a worker with a speech-to-text engine last lost its connection.
     stt_worker_lost_at: Option<Instant>,
 }
@@ -291,6 +297,11 @@ impl TaskDispatcher {
             }
             _ => None,
         };
+
+        // The text messages of an inbox are kept in the recording store.
+        let is_sms = matches!(task.kind, Some(Kind::Sms(_)));
+        let needed = if is_sms { WorkerCapability::Recordings } else { capability };
+        let now_ms = now_ms();
         let (stream_id, stream) = state
             .streams
             .iter_mut()
@@ -304,7 +315,8 @@ impl TaskDispatcher {
             .min_by_key(|(_, stream)| {
                 let has_other_voice =
                     capability == WorkerCapability::Tts && stream.uses_default_tts;
-                (has_other_voice, stream.is_embedded, stream.unfinished.len(), stream.last_task)
+                let rank = stream.rank(needed, now_ms);
+                (has_other_voice, rank, stream.unfinished.len(), stream.last_task)
             })?;
 
         // A failed send can be ignored. It means that the worker has just disconnected, and all of

@@ -102,6 +102,7 @@ impl NodeConnections {
         let (mut stop, mut changes) = (pin!(stop), self.streams.subscribe());
         let mut refusals = self.refusal.subscribe();
         let _jobs = JoinSet::from_iter([Arc::clone(&self.executor).run_jobs()]);
+        let _probes = JoinSet::from_iter([Arc::clone(&self).run_probes()]);
         loop {
             let learned = self.learned_addresses();
             // Forget nodes that have left the cluster. Skip this while no node is connected,
@@ -139,6 +140,22 @@ impl NodeConnections {
             tracing::warn!("some tasks did not finish in time; stopping the worker anyway");
         }
         self.refusal.send_replace(None).map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
+    }
+
+    async fn run_probes(self: Arc<Self>) {
+        Box::pin(self.executor.run_probes(&|| self.other_workers())).await;
+    }
+
+    /// Combines what the connected nodes say about their other workers.
+    fn other_workers(&self) -> ClusterNodes {
+        let mut combined = ClusterNodes::default();
+        for nodes in self.streams.borrow().values() {
+            combined.working_dependencies.extend_from_slice(&nodes.working_dependencies);
+            if combined.language.is_empty() {
+                combined.language.clone_from(&nodes.language);
+            }
+        }
+        combined
     }
 
     fn learned_addresses(&self) -> BTreeSet<String> {
@@ -265,8 +282,9 @@ impl HealthEndpointSource for NodeConnections {
         Ok(self.metrics.text())
     }
 
-    /// The worker is ready if it is connected to a node and is not shutting down. A wrong database
-    /// URL also makes it unready, which halts a rolling update, although it runs its other tasks.
+    /// The worker is ready if it is connected to a node and is not shutting down. A refused database
+    /// login, or a dependency that only other workers can use, also makes it unready. That halts a
+    /// rolling update, although the worker runs its other tasks.
     async fn readiness(&self) -> Result<String, String> {
         if *self.is_draining.borrow() {
             return Err("this worker is shutting down\n".to_owned());
@@ -274,9 +292,14 @@ impl HealthEndpointSource for NodeConnections {
         if let Some(error) = self.executor.database_misconfiguration() {
             return Err(error + "\n");
         }
-        match self.nodes_connected() {
-            0 => Err("this worker is not connected to any node\n".to_owned()),
-            _ => Ok("ready\n".to_owned()),
+        if self.nodes_connected() == 0 {
+            return Err("this worker is not connected to any node\n".to_owned());
+        }
+
+        let working = self.other_workers().working_dependencies;
+        match working.iter().find_map(|dependency| self.executor.own_fault(dependency)) {
+            Some(fault) => Err(fault + "\n"),
+            None => Ok("ready\n".to_owned()),
         }
     }
 }

@@ -37,7 +37,7 @@ use history_db::{Database, conversations::MessageStore};
 use object_storage::{NetworkSettings, process_environment};
 use proto::v1::{
     CallRecording, LegalHoldChange, RecordingExpiry, RecordingKey, RecordingPage,
-    RecordingProgress, RecordingResult, RecordingTask,
+    RecordingProgress, RecordingResult, RecordingTask, StoreProbe,
 };
 use recording::MasterKeys;
 
@@ -96,6 +96,28 @@ impl RecordingArchive {
     pub(crate) fn message_store(&self) -> MessageStore {
         let objects = EncryptedMessageObjects::new(Arc::clone(&self.resources));
         MessageStore::new(self.resources.database.clone(), Arc::new(objects))
+    }
+
+    pub(crate) fn has_master_key(&self, fingerprint: &str) -> bool {
+        self.resources.master_keys.find(fingerprint).is_some()
+    }
+
+    /// Records whether this worker has a master key that the cluster needs.
+    pub(crate) fn check_master_key(&self, fingerprint: &str) {
+        self.resources.check_master_key(fingerprint);
+    }
+
+    /// Lists a folder of each store, and then writes and deletes `object`.
+    pub(crate) async fn probe_store(&self, object: Option<&StoreProbe>) -> Result<(), String> {
+        let store = &self.resources.store;
+        store.list_probes().await?;
+        let Some(object) = object else { return Ok(()) };
+
+        store.write_probe(object).await?;
+        store.health.record_write(None);
+        // `cordctl doctor` deletes a probe that is left behind.
+        let _ = store.delete_probe(object).await;
+        Ok(())
     }
 
     pub(crate) async fn run(

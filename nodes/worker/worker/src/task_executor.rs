@@ -3,6 +3,7 @@
 mod dependency_health;
 mod doctor_checks;
 mod job_host;
+mod readiness;
 mod report_throttle;
 
 use std::{

@@ -85,11 +85,14 @@ impl WorkersService {
         }
     }
 
-    /// Sends the worker the cluster's list of nodes, unless the list is unchanged since it was last
-    /// sent.
+    /// Sends the worker the cluster's list of nodes and what the other workers can use, unless both
+    /// are unchanged since they were last sent.
     fn announce_nodes(&self, stream: &WorkerStreamHandle, announced: &mut Option<ClusterNodes>) {
-        let nodes =
-            ClusterNodes { sender: self.node_id.clone(), endpoints: self.members.endpoints() };
+        let nodes = stream.with_working_dependencies(ClusterNodes {
+            sender: self.node_id.clone(),
+            endpoints: self.members.endpoints(),
+            ..ClusterNodes::default()
+        });
         if announced.as_ref() != Some(&nodes)
             && stream.send(node_message::Kind::Nodes(nodes.clone()))
         {

@@ -149,7 +149,7 @@ impl TaskDispatcherState {
         streams.filter_map(|(id, stream)| Some((*id, stream.database.as_ref()?)))
     }
 
-    fn is_attached(&self, status: &DatabaseStatus) -> bool {
+    pub(super) fn is_attached(&self, status: &DatabaseStatus) -> bool {
         matches!(&self.database, DatabaseAttachment::Attached(id) if *id == status.id)
     }
 

@@ -1,11 +1,13 @@
 //! Answers the workers' requests to the journal and to the job coordinator, and sends the job schedule.
 
 use proto::v1::{
-    JobRequest, JobSchedule, JournalRequest, ScheduledJob, WorkerCapability, node_message,
+    JobRequest, JobSchedule, JournalRequest, ScheduledJob, ScheduledJobKind, WorkerCapability,
+    node_message,
 };
 use tokio::{sync::mpsc, task::JoinSet};
 
 use super::TaskDispatcher;
+use crate::monotonic_clock::now_ms;
 
 /// The most requests of one type that wait for their turn. A worker repeats a dropped one.
 const WAITING_MAX: usize = 2_048;
@@ -60,17 +62,20 @@ impl TaskDispatcher {
     /// Returns the jobs that the worker with this stream may run, or that any worker may run.
     pub fn runnable_jobs(&self, schedule: &JobSchedule, stream: Option<u64>) -> JobSchedule {
         let state = self.state();
-        let is_separate = |id: &u64| state.streams.get(id).is_some_and(|it| !it.is_embedded);
+        let now_ms = now_ms();
         let kinds = jobs::KINDS.iter().filter(|kind| {
             let mut capable = match kind.capability {
                 WorkerCapability::Recordings => state.recording_streams(),
                 WorkerCapability::Transcription => state.transcription_streams(),
                 _ => state.database_streams(),
             };
-            // As with tasks, the embedded worker gets only what no separate worker can run.
-            if capable.iter().any(is_separate) {
-                capable.retain(is_separate);
-            }
+
+            // As with tasks, a failing or embedded worker gets only what no other can run.
+            let is_sms = kind.id == ScheduledJobKind::SmsOutbox;
+            let needed = if is_sms { WorkerCapability::Recordings } else { kind.capability };
+            let rank = |id: &u64| state.streams.get(id).map(|it| it.rank(needed, now_ms));
+            let best = capable.iter().filter_map(rank).min();
+            capable.retain(|id| rank(id) == best);
             capable.iter().any(|id| stream.is_none_or(|stream| stream == *id))
         });
         let kinds: Vec<_> = kinds.map(|kind| kind.id).collect();

@@ -35,7 +35,7 @@ pub(super) struct WorkerStream {
     /// The state of the worker's history database, if it has one.
     pub(super) database: Option<DatabaseStatus>,
     /// What the worker has last reported about its dependencies, with the times of this node's clock.
-    dependencies: Arc<DependencyReport>,
+    pub(super) dependencies: Arc<DependencyReport>,
     pub(super) is_embedded: bool,
     pub(super) is_draining: bool,
     pub(super) sender: mpsc::Sender<NodeMessage>,

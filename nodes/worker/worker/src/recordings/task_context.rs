@@ -69,12 +69,14 @@ impl Resources {
 
     /// Records whether this worker has the master keys that a task's tenant keys need.
     pub(super) fn check_master_keys(&self, task: &RecordingTask) {
-        for key in &task.keys {
-            let dependency = DependencyKind::MasterKey.named(&key.master_key_id);
-            match self.master_keys.find(&key.master_key_id) {
-                Some(_) => self.metrics.health.record_success(dependency),
-                None => self.metrics.health.record_failure(dependency, MASTER_KEY_MISSING),
-            }
+        task.keys.iter().for_each(|key| self.check_master_key(&key.master_key_id));
+    }
+
+    pub(super) fn check_master_key(&self, fingerprint: &str) {
+        let dependency = DependencyKind::MasterKey.named(fingerprint);
+        match self.master_keys.find(fingerprint) {
+            Some(_) => self.metrics.health.record_success(dependency),
+            None => self.metrics.health.record_failure(dependency, MASTER_KEY_MISSING),
         }
     }
 

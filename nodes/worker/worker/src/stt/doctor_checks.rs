@@ -1,4 +1,4 @@
-//! Tries each speech-to-text engine for `cordctl doctor`.
+//! Tries each speech-to-text engine for `cordctl doctor`, and for the worker's readiness.
 
 use audio::SAMPLE_RATE_HZ;
 use futures::future::join_all;
@@ -9,7 +9,7 @@ use health::{
 use proto::v1::{CheckResult, CheckStatus};
 use tokio::time::Instant;
 
-use super::{Backend, EncodedRequest, SttEngine, SttPriority, SttRequest, Transport};
+use super::{Backend, EncodedRequest, SttEngine, SttError, SttPriority, SttRequest, Transport};
 
 const KIND: DependencyKind = DependencyKind::SpeechToText;
 const SLOW_REMEDY: &str = "Give the engine more CPU or a smaller model, or IVR flows will not understand \
@@ -26,22 +26,19 @@ impl SttEngine {
         results
     }
 
-    /// Sends one second of silence. The request bypasses the tenants' shares and the metrics.
-    async fn check_backend(&self, backend: &Backend) -> CheckResult {
-        let request = EncodedRequest::new(SttRequest {
-            samples: &vec![0; SAMPLE_RATE_HZ as usize],
-            language: "",
-            hints: "",
-            priority: SttPriority::Live,
-        });
+    /// Tries the engine with this name. One that only refuses the audio is working.
+    pub(crate) async fn probe(&self, name: &str) -> Result<(), String> {
+        let fallback = self.0.fallback.as_ref().filter(|backend| backend.name == name);
+        match send_silence(fallback.unwrap_or(&self.0.primary)).await {
+            Err(error) if !error.concerns_only_request() => Err(error.to_string()),
+            _ => Ok(()),
+        }
+    }
 
+    async fn check_backend(&self, backend: &Backend) -> CheckResult {
         let started = Instant::now();
         let attempt = async {
-            let transcript = match &backend.transport {
-                Transport::Http(engine) => engine.transcribe(&request).await,
-                Transport::Command(engine) => engine.transcribe(&request).await,
-            };
-            transcript.map_err(|error| error.to_string())?;
+            send_silence(backend).await.map_err(|error| error.to_string())?;
             Ok(format!("transcribed a second of audio in {} ms", started.elapsed().as_millis()))
         };
         let mut result = try_dependency(KIND, Box::pin(attempt)).await;
@@ -61,4 +58,19 @@ impl SttEngine {
         let result = try_dependency(KIND, Box::pin(attempt)).await;
         Some(CheckResult { target: "embeddings".to_owned(), ..result })
     }
+}
+
+/// Sends one second of silence. The request bypasses the tenants' shares and the metrics.
+async fn send_silence(backend: &Backend) -> Result<(), SttError> {
+    let request = EncodedRequest::new(SttRequest {
+        samples: &vec![0; SAMPLE_RATE_HZ as usize],
+        language: "",
+        hints: "",
+        priority: SttPriority::Live,
+    });
+    let transcript = match &backend.transport {
+        Transport::Http(engine) => engine.transcribe(&request).await,
+        Transport::Command(engine) => engine.transcribe(&request).await,
+    };
+    transcript.map(drop)
 }

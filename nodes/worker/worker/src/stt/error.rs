@@ -36,6 +36,11 @@ pub(crate) enum SttError {
 }
 
 impl SttError {
+    /// Returns true if the engine has refused this audio or this language, and may accept the next.
+    pub(super) fn concerns_only_request(&self) -> bool {
+        matches!(self, Self::Status(status, _) if matches!(status.as_u16(), 400 | 413 | 422))
+    }
+
     /// Returns the delay after which a live request may succeed, or `None` if it would fail again.
     pub(super) fn retry_delay(&self) -> Option<Duration> {
         match self {

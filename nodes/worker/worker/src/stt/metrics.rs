@@ -74,8 +74,7 @@ impl SttMetrics {
         let dependency = DependencyKind::SpeechToText.named(engine);
         match result {
             Ok(_) => self.health.record_success(dependency),
-            // The engine has refused this audio or this language, and may accept the next.
-            Err(SttError::Status(status, _)) if matches!(status.as_u16(), 400 | 413 | 422) => {}
+            Err(error) if error.concerns_only_request() => {}
             // A busy engine is expected to put background requests off.
             Err(SttError::RateLimited(_)) if priority == SttPriority::Background => {}
             Err(error) => self.health.record_failure(dependency, &error.to_string()),

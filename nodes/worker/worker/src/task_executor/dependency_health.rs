@@ -60,7 +60,7 @@ impl TaskExecutor {
 
 /// Describes a failure of the engine itself, or returns `None` if the text or its language may be
 /// the cause. The engine's own message is left out, because it may quote a caller's name.
-fn engine_failure(engine: &TtsEngine, error: &TtsError) -> Option<String> {
+pub(super) fn engine_failure(engine: &TtsEngine, error: &TtsError) -> Option<String> {
     match (error, engine) {
         (TtsError::Start { .. } | TtsError::Timeout | TtsError::InvalidAudio(_), _) => {
             Some(error.to_string())

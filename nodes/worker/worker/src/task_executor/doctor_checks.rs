@@ -13,9 +13,9 @@ use proto::v1::{CheckResult, DoctorResult, DoctorTask, LocalChecks, doctor_task:
 use super::TaskExecutor;
 
 /// The text that the text-to-speech engine is given. Digits can be spoken in every language.
-const TTS_TEXT: &str = "1 2 3";
+pub(super) const TTS_TEXT: &str = "1 2 3";
 /// The voicemail store's folder for probes, in the place of a cluster's ID.
-const VOICEMAIL_PROBE_FOLDER: &str = "doctor";
+pub(super) const VOICEMAIL_PROBE_FOLDER: &str = "doctor";
 
 impl TaskExecutor {
     pub(super) async fn run_doctor_task(&self, task: DoctorTask) -> DoctorResult {

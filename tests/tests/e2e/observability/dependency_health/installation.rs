@@ -41,7 +41,7 @@ const CONFIG: &str = "\
 --- { kind: Webhook, name: archive, url: 'http://RECEIVER/', secret: signing, events: [call.ended] }
 ";
 const SIGNING_SECRET: &str = "whsec_bWFpbm1haW5tYWlubWFpbm1haW5tYWlu";
-const OTHER_MASTER_KEY: &str = "b3RoZXJvdGhlcm90aGVyb3RoZXJvdGhlcm90aGVyMDA=";
+pub(super) const OTHER_MASTER_KEY: &str = "b3RoZXJvdGhlcm90aGVyb3RoZXJvdGhlcm90aGVyMDA=";
 const QUESTION_HZ: u32 = 1_500;
 const BEEP_HZ: f64 = 1_000.0;
 /// How long a caller speaks or is recorded.
@@ -50,6 +50,8 @@ const TALK_TIME: Duration = Duration::from_secs(3);
 pub(super) struct Installation {
     pub(super) cluster: DevCluster,
     pub(super) crm: StoppableServer,
+    /// The flags that give another worker the dependencies of `w1`.
+    pub(super) worker_flags: Vec<String>,
     carrier: StoppableServer,
     database: TestDatabase,
     identity_provider: StoppableServer,
@@ -96,6 +98,7 @@ impl Installation {
             format!("--stt-url=http://{}", stt.address),
             format!("--database={}", database.url()),
         ];
+        let worker_flags = [node_flags.as_slice(), &dev_flags].concat();
         let options = DevClusterOptions {
             nodes,
             node_flags,
@@ -116,6 +119,7 @@ impl Installation {
             })?,
             receiver: json_server(json!({}))?,
             sms_provider: json_server(json!({}))?,
+            worker_flags,
             database,
             stt,
             tts,
@@ -124,6 +128,11 @@ impl Installation {
             files,
             prompts_created: 0,
         };
+        let dir = installation.cluster.dir().display().to_string();
+        installation.worker_flags.extend([
+            format!("--recording-store={dir}/recordings"),
+            format!("--recording-master-key={dir}/recording-master.key"),
+        ]);
         installation.configure()?;
         Ok(installation)
     }

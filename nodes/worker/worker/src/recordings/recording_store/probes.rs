@@ -1,4 +1,5 @@
-//! Writes, reads and deletes the probe objects of `cordctl doctor`. The caller sets the time limits.
+//! Writes, reads and deletes the probe objects of `cordctl doctor` and of a worker's own checks. The
+//! caller sets the time limits.
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use health::checks::{parse_probe_path, probe_folder, probe_name, probe_path};

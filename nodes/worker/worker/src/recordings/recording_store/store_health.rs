@@ -26,7 +26,7 @@ impl StoreHealth {
         }
     }
 
-    pub(super) fn record_write(&self, error: Option<&RecordingError>) {
+    pub(in crate::recordings) fn record_write(&self, error: Option<&RecordingError>) {
         self.is_refusing_writes.store(error.is_some(), Relaxed);
         self.record(error);
     }
