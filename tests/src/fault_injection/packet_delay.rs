@@ -14,7 +14,10 @@ use nix::{
     unistd::Pid,
 };
 
-use super::{namespace_cluster::NamespaceCluster, test_network::run};
+use super::{
+    namespace_cluster::NamespaceCluster,
+    test_network::{TestNetwork, run},
+};
 
 const DEVICE: &str = "late0";
 /// The Linux firewall mark (fwmark) that exempts a packet from being routed through the TUN device
@@ -40,8 +43,20 @@ impl PacketDelay {
         delay: Duration,
         jitter: Duration,
     ) -> anyhow::Result<Self> {
-        let program = compile_helper(cluster.dir())?;
-        let mut command = cluster.net.command(id, program.as_os_str());
+        Self::start_in(&cluster.net, cluster.dir(), id, delay, jitter)
+    }
+
+    /// Like [`Self::start`], for a machine of any test network. The helper program is compiled into
+    /// `folder`.
+    pub fn start_in(
+        net: &TestNetwork,
+        folder: &Path,
+        id: &str,
+        delay: Duration,
+        jitter: Duration,
+    ) -> anyhow::Result<Self> {
+        let program = compile_helper(folder)?;
+        let mut command = net.command(id, program.as_os_str());
         command.args([
             DEVICE,
             MARK,
@@ -58,16 +73,15 @@ impl PacketDelay {
             line.trim() == "up",
             "the packet delay for {id} did not start; check that /dev/net/tun exists"
         );
-        let own = cluster.net.address_of(id)?.to_string();
-        let network = format!("{}/24", cluster.net.host_address());
-        let ip = |arguments: &[&str]| {
-            run(&[&["ip", "-n", &cluster.net.namespace(id)][..], arguments].concat())
-        };
+        let own = net.address_of(id)?.to_string();
+        let network = format!("{}/24", net.host_address());
+        let ip =
+            |arguments: &[&str]| run(&[&["ip", "-n", &net.namespace(id)][..], arguments].concat());
         run(&[
             "ip",
             "netns",
             "exec",
-            &cluster.net.namespace(id),
+            &net.namespace(id),
             "sysctl",
             "-qw",
             "net.ipv4.conf.all.rp_filter=0",
@@ -76,7 +90,7 @@ impl PacketDelay {
             "ip",
             "netns",
             "exec",
-            &cluster.net.namespace(id),
+            &net.namespace(id),
             "sysctl",
             "-qw",
             "net.ipv4.conf.eth0.rp_filter=0",

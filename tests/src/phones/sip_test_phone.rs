@@ -182,6 +182,12 @@ impl SipTestPhone {
         self.agent().telephone_events = enabled;
     }
 
+    /// Makes the phone work behind a proxy that record-routes (RFC 3261 section 12.1). Each future
+    /// dialog then keeps its route set, and sends all its requests to the peer that it began with.
+    pub fn use_proxy(&self) {
+        self.agent().is_behind_proxy = true;
+    }
+
     /// Calls a number and returns the Call-ID.
     pub fn call(&self, gateway: SocketAddr, number: &str, caller: &str) -> String {
         self.call_with_headers(gateway, number, caller, "")

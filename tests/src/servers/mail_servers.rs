@@ -38,6 +38,11 @@ impl MailServers {
 
     /// Starts the servers. Without IDLE, clients must poll.
     pub fn start_with_idle(ports: &ReservedPortRange, has_idle: bool) -> anyhow::Result<Self> {
+        Self::start_as("127.0.0.1", ports, has_idle)
+    }
+
+    /// Starts the servers with a certificate for the host name or address that their clients use.
+    pub fn start_as(host: &str, ports: &ReservedPortRange, has_idle: bool) -> anyhow::Result<Self> {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("servers/mail_servers.py");
         let script = Command::new("python3")
             .arg(script)
@@ -47,7 +52,7 @@ impl MailServers {
         let mut servers =
             Self { script: Mutex::new(script), ports: Value::Null, folder: TempDir::new()? };
 
-        let generated = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()])?;
+        let generated = rcgen::generate_simple_self_signed(vec![host.to_owned()])?;
         fs::write(servers.ca_file(), generated.cert.pem())?;
         let pem = generated.signing_key.serialize_pem() + &generated.cert.pem();
         servers.ports = servers.call(&json!(["start", ports.next_range(5)?, pem, has_idle]))?;

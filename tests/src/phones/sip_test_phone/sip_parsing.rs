@@ -40,6 +40,12 @@ impl<'a> ParsedSipMessage<'a> {
         self.headers(name).next().unwrap_or_default()
     }
 
+    /// Returns the values of all Record-Route headers, in the order of the message.
+    pub(super) fn record_routes(&self) -> Vec<String> {
+        let values = self.headers("Record-Route").flat_map(|line| line.split(','));
+        values.map(|route| route.trim().to_owned()).collect()
+    }
+
     /// Returns the CSeq number and method.
     pub(super) fn cseq(&self) -> (u32, &'a str) {
         let (number, method) = self.header("CSeq").split_once(' ').unwrap_or_default();

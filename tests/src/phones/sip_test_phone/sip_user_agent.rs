@@ -16,6 +16,8 @@ pub(super) struct SipUserAgent {
     pub(super) policy: CallAnswerPolicy,
     /// Whether the phone's SDP includes telephone-event.
     pub(super) telephone_events: bool,
+    /// Whether dialogs keep a route set, and send their requests to the proxy.
+    pub(super) is_behind_proxy: bool,
     /// The status code for responses to OPTIONS.
     pub(super) options_status: u16,
     /// Number of OPTIONS requests received.
@@ -48,6 +50,8 @@ struct Dialog {
     remote: String,
     /// The dialog's remote target, which is the Request-URI of the requests that this phone sends.
     target: String,
+    /// The route set, which is empty unless the phone is behind a proxy.
+    routes: Vec<String>,
     to: SocketAddr,
     cseq: u32,
     invite: String,
@@ -82,6 +86,7 @@ impl SipUserAgent {
         Self {
             policy,
             telephone_events: true,
+            is_behind_proxy: false,
             options_status,
             options_received,
             registrar,
@@ -185,6 +190,7 @@ impl SipUserAgent {
             local: format!("<sip:{caller}@{local}>;tag=t{order}"),
             remote: format!("<sip:{number}@{gateway}>"),
             target: format!("sip:{number}@{gateway}"),
+            routes: Vec::new(),
             to: gateway,
             cseq: 0,
             invite: String::new(),
@@ -220,6 +226,7 @@ impl SipUserAgent {
             dialog.sdp_version,
         );
         let header_lines = message.response_headers(&format!("u{}", dialog.call.order))
+            + &dialog.route_lines("Record-Route")
             + &contact(&dialog.call.local_user, local);
         let text = sip_parsing::message("SIP/2.0 200 OK", &header_lines, "application/sdp", &sdp);
         dialog.last_response.clone_from(&text);
@@ -381,6 +388,8 @@ impl SipUserAgent {
         let local =
             sip_parsing::user(message.start.split(' ').nth(1).unwrap_or_default()).to_owned();
         let contact_uri = sip_parsing::uri(message.header("Contact")).to_owned();
+        let routes = if self.is_behind_proxy { message.record_routes() } else { Vec::new() };
+        let to = sip_parsing::host(&contact_uri).filter(|_| routes.is_empty()).unwrap_or(from);
         let dialog = Dialog {
             call: TestPhoneCall {
                 id: id.to_owned(),
@@ -397,13 +406,14 @@ impl SipUserAgent {
                 infos: Vec::new(),
                 acknowledged_infos: 0,
                 text: text.to_owned(),
-                target: sip_parsing::host(&contact_uri).unwrap_or(from),
+                target: to,
                 moved_at: None,
                 bye_latency: None,
             },
             local: format!("{};tag=u{order}", message.header("To")),
             remote: message.header("From").to_owned(),
-            to: sip_parsing::host(&contact_uri).unwrap_or(from),
+            routes,
+            to,
             target: contact_uri,
             cseq: 0,
             invite: String::new(),
@@ -515,7 +525,9 @@ impl SipUserAgent {
             "INVITE" => {
                 // A re-INVITE may change the remote target (RFC 3261 section 12.2.2).
                 let target = sip_parsing::uri(message.header("Contact"));
-                if let Some(to) = sip_parsing::host(target) {
+                if !dialog.routes.is_empty() {
+                    target.clone_into(&mut dialog.target);
+                } else if let Some(to) = sip_parsing::host(target) {
                     if to != dialog.to {
                         dialog.call.moved_at = Some(Instant::now());
                     }
@@ -641,7 +653,12 @@ impl SipUserAgent {
                 dialog.remote = message.header("To").to_owned();
                 dialog.extra_headers.clear();
                 dialog.target = sip_parsing::uri(message.header("Contact")).to_owned();
-                dialog.to = sip_parsing::host(&dialog.target).unwrap_or(dialog.to);
+                if self.is_behind_proxy && dialog.call.state == TestCallState::Calling {
+                    dialog.routes = message.record_routes().into_iter().rev().collect();
+                }
+                if dialog.routes.is_empty() {
+                    dialog.to = sip_parsing::host(&dialog.target).unwrap_or(dialog.to);
+                }
                 dialog.call.target = dialog.to;
                 dialog.call.sdp = message.body.to_owned();
                 dialog.call.media = sip_parsing::rtp_address(message.body).or(dialog.call.media);
@@ -739,10 +756,15 @@ impl Dialog {
         let Self { local, remote, call, .. } = self;
         format!(
             "Via: SIP/2.0/UDP {own};rport;branch={branch}\r\nMax-Forwards: 70\r\nFrom: {local}\r\nTo: {remote}\r\n\
-             Call-ID: {}\r\nCSeq: {cseq} {method}\r\n{}",
+             Call-ID: {}\r\nCSeq: {cseq} {method}\r\n{}{}",
             call.id,
+            self.route_lines("Route"),
             contact(&call.local_user, own)
         )
+    }
+
+    fn route_lines(&self, header: &str) -> String {
+        self.routes.iter().map(|route| format!("{header}: {route}\r\n")).collect()
     }
 }
 
