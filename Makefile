@@ -19,7 +19,7 @@ MALLOC_CONF ?= thp:always,metadata_thp:always
 BUILD_OPTIMISED = MALLOC_CONF='$(MALLOC_CONF)' $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle screenshots image whisper-image push package release packages
+.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults reference-centre former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle screenshots image whisper-image push package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -79,6 +79,11 @@ fuzz: ## Fuzz the parsers of SIP, SDP, RTP, SRTP, DTLS, Opus, SMPP and e-mail wi
 
 faults: packages load-programs ## Inject every fault into a real cluster under load, then ten random faults: make faults [SEED=42] [FAULTS="--only leader-killed"]
 	$(OPTIMISED_DIR)/faults $(if $(SEED),--seed $(SEED)) $(FAULTS)
+
+reference-centre: ## Play a working day with faults in an installation like a customer's: make reference-centre [SEED=2] [CENTRE="--minutes 2 --faults disk-hang"]
+	tests/packages.sh reference-centre
+	$(BUILD_OPTIMISED) -p reference-centre
+	$(OPTIMISED_DIR)/reference-centre --output $(TARGET_DIR)/reference-centre/seed-$(or $(SEED),1) --seed $(or $(SEED),1) $(CENTRE)
 
 FORMER ?= ed2f97c
 # The releases that the rolling upgrade tests start from: the last ones with cluster versions 13 and 14, and the previous one.

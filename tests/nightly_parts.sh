@@ -5,6 +5,7 @@
 ALL_PARTS=(
     advisories debug-build lints slow-unit-tests acd-tests simulator-tests rewinds
     release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14 upgrade-from-15
+    reference-centre reference-centre-upgrade
     campaign-tests history-tests recording-tests chat-load planning-load speech-accuracy other-slow-tests
     fuzz simulation campaign-simulation packaging kubernetes soak-1 soak-2
     wait-estimate-accuracy forecast-accuracy redaction-corpus mail-corpus recorded-digits
@@ -80,7 +81,7 @@ part_advisories() {
 }
 
 part_debug_build() { tests/cargo.sh build --workspace --bins --tests --locked; }
-part_release_build() { "$cargo" build "${RELEASE[@]}" -p load-tests -p sim; }
+part_release_build() { "$cargo" build "${RELEASE[@]}" -p load-tests -p reference-centre -p sim; }
 
 # `make test` does not compile the benchmarks, the documentation's examples or the G.729 codec.
 part_lints() {
@@ -114,6 +115,18 @@ part_upgrade_from_15() {
     export CORDBOARD_PREVIOUS
     faults --former "$CORDBOARD_PREVIOUS"
     slow_tests "$PREVIOUS_RELEASE"
+}
+
+part_reference_centre() {
+    tests/packages.sh
+    tests/cargo.sh nextest run --locked -p dev-features -p reference-centre
+    make reference-centre SEED="${SEED:-1}"
+}
+
+part_reference_centre_upgrade() {
+    local former
+    former=$(earlier_release "$PREVIOUS")
+    make reference-centre SEED=$((${SEED:-1} + 1)) CENTRE="--minutes 6 --no-faults --former $(dirname "$former")"
 }
 
 part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }

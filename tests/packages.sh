@@ -14,6 +14,9 @@ wanted+=(/usr/sbin/pgbouncer:pgbouncer)
 [ "${1:-}" = etcd ] && wanted+=(etcd:etcd-server etcdctl:etcd-client)
 # The media benchmark compares Cordboard with rtpengine.
 [ "${1:-}" = rtpengine ] && wanted+=(rtpengine:rtpengine-daemon)
+# The reference centre has an SBC, a DNS server and a connection pooler, and freezes file systems of its own.
+[ "${1:-}" = reference-centre ] && wanted+=(kamailio:kamailio rtpengine:rtpengine-daemon dnsmasq:dnsmasq-base
+    pgbouncer:pgbouncer mkfs.ext4:e2fsprogs)
 # Linphone is a second softphone. It is optional because it has many desktop dependencies.
 [ "${1:-}" = linphone ] && wanted+=(linphonec:linphone-cli)
 # FFmpeg checks that other players can decode call recordings.
@@ -35,6 +38,9 @@ if [ "${1:-}" = speech ]; then
     for package in asterisk-core-sounds-fr-wav asterisk-core-sounds-ru-wav codec2-examples; do
         dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
     done
+fi
+if [ "${1:-}" = reference-centre ]; then
+    dpkg -s kamailio-tls-modules >/dev/null 2>&1 || missing+=(kamailio-tls-modules)
 fi
 # k8s/python.sh needs venv to create its virtual environment.
 python3 -c "import ensurepip, venv" 2>/dev/null || missing+=(python3-venv)
@@ -67,6 +73,18 @@ if [ ${#missing[@]} -gt 0 ]; then
         $sudo mkdir -p /etc/systemd/system
         $sudo ln -sf /dev/null /etc/systemd/system/dovecot.service
         $sudo ln -sf /dev/null /etc/systemd/system/dovecot.socket
+    fi
+    if [ "${1:-}" = reference-centre ]; then
+        # These packages would start system-wide servers. The policy forbids that during this installation.
+        if [ ! -e /usr/sbin/policy-rc.d ]; then
+            trap '$sudo rm -f /usr/sbin/policy-rc.d' EXIT
+            printf '#!/bin/sh\nexit 101\n' | $sudo install -m 755 /dev/stdin /usr/sbin/policy-rc.d
+        fi
+        # Masked units do not start at the next boot either.
+        $sudo mkdir -p /etc/systemd/system
+        for package in kamailio rtpengine-daemon pgbouncer; do
+            [[ " ${missing[*]} " != *" $package "* ]] || $sudo ln -sf /dev/null "/etc/systemd/system/$package.service"
+        done
     fi
     $sudo apt-get update -qq
     $sudo apt-get install -y -qq --no-install-recommends -o Dpkg::Options::=--force-confold "${missing[@]}" >/dev/null

@@ -7,8 +7,9 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/steps.sh
 
-# The benchmarks are the package load-tests and the examples of the other packages. `make nightly` lints them.
-TESTED_PACKAGES=(--workspace --exclude load-tests)
+# The benchmarks are the package load-tests and the examples of the other packages. `make nightly` lints them, and the
+# reference centre.
+TESTED_PACKAGES=(--workspace --exclude load-tests --exclude reference-centre)
 PROGRAMS=(--bin cordboard --bin cordctl --bin shared-cluster)
 # The tests of these packages only compute, with a simulated clock or none.
 DETERMINISTIC='package(/^(acd|recording|router|sim|simulator|sip|speech-text)$/)'

@@ -321,6 +321,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("dev-features", &["cordctl", "desk", "gateway", "media", "node-server", "worker"]),
     ("fuzz", &["api-types", "cluster-version", "mail", "media", "sip", "smpp"]),
     ("load-tests", &["history-db", "mtls", "proto", "tests"]),
+    ("reference-centre", &["mtls", "tests"]),
     ("sim", &["node", "cluster", "acd", "journal", "proto", "sip", "api-types"]),
     (
         "tests",

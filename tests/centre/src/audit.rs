@@ -1,0 +1,81 @@
+//! Copies what Cordboard has stored about the day into the ledger, where the verdicts compare it with
+//! what the callers noted.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, bail, ensure};
+use tests::http_client;
+
+use crate::{
+    installation::{Installation, WEB_PORT, retry},
+    ledger::{Entry, Event, Ledger, OPERATOR},
+    verdicts,
+};
+
+const CONTACTS: &str = "\
+    SELECT c.sip_call_id, (extract(epoch FROM c.started_at) * 1000)::bigint, c.duration_ms, \
+           r.recording_id, coalesce(r.gap_ms, 0) \
+    FROM contacts c LEFT JOIN recordings r ON r.contact_id = c.contact_id AND r.state = 'ready'";
+/// Ogg Opus counts samples at 48 kHz.
+const SAMPLES_PER_MS: u64 = 48;
+
+/// Waits until the history agrees with the ledger, or has had enough time to, and then copies it.
+pub(crate) fn copy_history(
+    installation: &Installation,
+    token: &str,
+    ledger: &Ledger,
+) -> anyhow::Result<()> {
+    let mut lengths_ms = BTreeMap::new();
+    let mut stored = None;
+    let agreed = retry("the history is complete", || {
+        let events = stored.insert(read_contacts(installation, token, &mut lengths_ms)?);
+        let entry = |event| Entry { at_ms: 0, who: OPERATOR.to_owned(), event };
+        let mut entries = ledger.entries();
+        entries.extend(events.iter().cloned().map(entry));
+        ensure!(verdicts::is_history_complete(&entries), "it differs from the ledger");
+        Ok(())
+    });
+
+    let Some(stored) = stored else { return agreed };
+    stored.into_iter().for_each(|event| ledger.write(OPERATOR, event));
+    Ok(())
+}
+
+/// `lengths_ms` has the recordings that were downloaded already.
+fn read_contacts(
+    installation: &Installation,
+    token: &str,
+    lengths_ms: &mut BTreeMap<String, u64>,
+) -> anyhow::Result<Vec<Event>> {
+    let mut events = Vec::new();
+    for row in installation.database.query(CONTACTS)?.lines() {
+        let columns: Vec<&str> = row.split('|').collect();
+        let [call, started_ms, duration_ms, recording, gap_ms] = columns[..] else {
+            bail!("unexpected row {row}");
+        };
+        if !recording.is_empty() && !lengths_ms.contains_key(recording) {
+            lengths_ms.insert(recording.to_owned(), download(installation, token, recording)?);
+        }
+
+        let length_ms = lengths_ms.get(recording).copied().unwrap_or_default();
+        events.push(Event::Stored {
+            call: call.to_owned(),
+            started_ms: started_ms.parse()?,
+            duration_ms: duration_ms.parse()?,
+            recorded_ms: length_ms.saturating_sub(gap_ms.parse()?),
+        });
+    }
+    Ok(events)
+}
+
+/// Downloads a recording, and returns the length that its last Ogg page states (RFC 7845).
+fn download(installation: &Installation, token: &str, recording: &str) -> anyhow::Result<u64> {
+    let line = format!("GET /api/v1/recordings/{recording}/audio");
+    let desk = installation.site.socket("d1", WEB_PORT);
+    let (head, file) =
+        http_client::send(desk, &line, &format!("Authorization: Bearer {token}"), "")?;
+    let page = file.windows(5).rposition(|bytes| bytes == b"OggS\0");
+    let position = page.and_then(|page| file.get(page + 6..)?.first_chunk());
+    let position = position.with_context(|| format!("{line} returned no Ogg file: {head}"))?;
+    Ok(u64::from_le_bytes(*position) / SAMPLES_PER_MS)
+}

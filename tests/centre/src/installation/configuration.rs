@@ -1,0 +1,85 @@
+//! Applies the centre's configuration with `cordctl`, as its administrator would.
+
+use std::fs;
+
+use serde_json::json;
+use tests::{
+    audio::test_tones::write_wav, fixtures::database_fixture::SMPP_PASSWORD, servers::mail_servers,
+};
+
+use super::{Cluster, Installation, Services, retry, services::SERVICES_HOST};
+use crate::{
+    options::Options,
+    people::{AGENTS, PASSWORD, PROMPTS},
+    sandbox::SCRATCH,
+};
+
+const DAY_MINUTES: u64 = 24 * 60;
+/// The days of the week, from that of the Unix epoch.
+const WEEKDAYS: [&str; 7] = ["thu", "fri", "sat", "sun", "mon", "tue", "wed"];
+
+/// Applies everything except the day's business hours.
+pub(crate) fn configure(
+    installation: &Installation,
+    services: &Services,
+    options: &Options,
+) -> anyhow::Result<()> {
+    let cluster = &installation.cluster;
+    for (name, value) in [("smpp", SMPP_PASSWORD), ("mailbox", mail_servers::SECRET)] {
+        fs::write(format!("{SCRATCH}/secret"), value)?;
+        cluster.cordctl(&format!("secret set {name} --from-file {SCRATCH}/secret"))?;
+    }
+    set_retention(cluster, 0)?;
+
+    let fixed = include_str!("../../config/centre.yaml")
+        .replace("$SBC", &installation.site.ip("sbc").to_string())
+        .replace("$TRANSPORT", &options.transport)
+        .replace("$SMPP_PORT", &services.sms.smpp_port.to_string());
+    let logins = services.mail.password_logins().replace("127.0.0.1", SERVICES_HOST);
+    let logins = logins.replace("tls: none", "tls: starttls");
+    let mut documents = vec![fixed, services.mail.inbox(&logins, ""), schedule(0, 1)];
+    for (name, _, hz, length_ms) in PROMPTS {
+        write_wav(format!("{SCRATCH}/{name}.wav").as_ref(), hz, length_ms)?;
+        documents.push(format!("{{ kind: Prompt, name: {name}, file: {name}.wav }}"));
+    }
+    for agent in &AGENTS {
+        let mut document = json!({
+            "kind": "Agent", "name": agent.name, "password": PASSWORD, "queues": agent.queues,
+        });
+        for skill in agent.skills {
+            document["skills"][*skill] = json!(80);
+        }
+        documents.push(document.to_string());
+    }
+    apply(cluster, &documents.join("\n---\n"))
+}
+
+/// Opens the centre between two whole minutes, and only on that day of the week.
+pub(crate) fn open_between(cluster: &Cluster, opens_ms: u64, closes_ms: u64) -> anyhow::Result<()> {
+    apply(cluster, &schedule(opens_ms / 60_000, closes_ms / 60_000))
+}
+
+/// Applies the Centre with retention periods that are longer by some days. Each change of a period
+/// starts a round of deletions, which would otherwise come only once an hour.
+pub(crate) fn set_retention(cluster: &Cluster, extra_days: u32) -> anyhow::Result<()> {
+    let centre = json!({
+        "kind": "Centre", "name": "main", "country": "DE", "zone": "UTC", "recording": "always",
+        "history_retention_days": 180 + extra_days,
+        "recording_retention_days": 90 + extra_days,
+        "recording_minimum_retention_days": 90,
+    });
+    // Recording is refused until a worker has connected.
+    retry("the Centre is applied", || apply(cluster, &centre.to_string()))
+}
+
+fn schedule(opens_minute: u64, closes_minute: u64) -> String {
+    let time = |minute: u64| format!("{:02}:{:02}", minute % DAY_MINUTES / 60, minute % 60);
+    let weekday = WEEKDAYS[(opens_minute / DAY_MINUTES % 7) as usize];
+    let hours = format!("{weekday} {}-{}", time(opens_minute), time(closes_minute));
+    json!({ "kind": "Schedule", "name": "day", "hours": [hours] }).to_string()
+}
+
+fn apply(cluster: &Cluster, documents: &str) -> anyhow::Result<()> {
+    fs::write(format!("{SCRATCH}/documents.yaml"), documents)?;
+    cluster.cordctl(&format!("apply --wait -f {SCRATCH}/documents.yaml")).map(drop)
+}

@@ -1,0 +1,173 @@
+//! The ledger: what the people in and around the centre did, heard and saw, as JSON lines. The
+//! README describes the format, which programs outside this package read too.
+
+use std::{
+    fs::{self, File},
+    io::Write as _,
+    path::Path,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use anyhow::Context as _;
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+use tests::condition_polling::unix_ms;
+
+/// The writer of the entries about faults, alerts and stored contacts.
+pub(crate) const OPERATOR: &str = "operator";
+
+/// One line. Times are Unix milliseconds of the real clock.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Entry {
+    pub(crate) at_ms: u64,
+    /// An agent's name, a customer's number or [`OPERATOR`].
+    pub(crate) who: String,
+    #[serde(flatten)]
+    pub(crate) event: Event,
+}
+
+/// What happened. A `call` is the SIP Call-ID at the writer's own phone.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+pub(crate) enum Event {
+    Day { seed: u64, opens_ms: u64, closes_ms: u64 },
+    LoggedIn { queues: Vec<String>, skills: Vec<String> },
+    Ready,
+    Break,
+    LoggedOut,
+    Listed { campaign: String },
+    Dialled { call: String, number: String, purpose: Purpose },
+    Rang { call: String, from: String },
+    Connected { call: String },
+    Pressed { call: String, key: u8 },
+    Heard { call: String, sound: Sound, since_ms: u64, until_ms: u64 },
+    Transferred { call: String, to: String },
+    Ended { call: String, reason: EndReason },
+    Sent { channel: Channel, text: String },
+    Received { channel: Channel, text: String },
+    Stalled { since_ms: u64 },
+    FaultBegan { fault: Fault },
+    FaultEnded { fault: Fault, evidence: String },
+    Alert { name: String, severity: String },
+    Election { shard: u32, term: u64 },
+    Stored { call: String, started_ms: u64, duration_ms: u64, recorded_ms: u64 },
+    Failed { error: String },
+}
+
+/// Why somebody dials.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Purpose {
+    Support,
+    Billing,
+    /// Waits in a queue without agents until it overflows.
+    Overflow,
+    Callback,
+    /// Reaches the reception, which transfers the call to billing.
+    Transfer,
+    /// Waits in a queue without agents, and hangs up.
+    Abandon,
+    /// Hangs up as soon as the centre has answered.
+    Probe,
+    StarCode,
+}
+
+/// What comes out of a phone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Sound {
+    Menu,
+    Music,
+    Closed,
+    /// Audio that is nobody's tone, such as ringback or a built-in prompt.
+    Other,
+    /// The voice of the agent or customer with this name.
+    Voice(String),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum EndReason {
+    /// The writer hung up as planned.
+    Done,
+    /// The writer hung up, because what they waited for did not come.
+    GaveUp,
+    /// The writer hung up after a long silence.
+    Silence,
+    /// The other side sent BYE or CANCEL.
+    Remote,
+    /// The INVITE got this status.
+    Refused(u16),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Channel {
+    Chat,
+    Sms,
+    Email,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Fault {
+    GatewayDrain,
+    GatewaySigterm,
+    GatewaySigkill,
+    RollingRestart,
+    DiskHang,
+    DatabaseAway,
+    GatewaysCutOff,
+    ClockHoursBehind,
+    ClockDaysBehind,
+    ClockHoursAhead,
+    ClockDaysAhead,
+    /// `--former` selects this one.
+    #[value(skip)]
+    RollingUpgrade,
+}
+
+/// The ledger of the day in progress, which all threads write.
+pub(crate) struct Ledger(Mutex<(File, Vec<Entry>)>);
+
+impl Ledger {
+    pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
+        Ok(Self(Mutex::new((File::create(path)?, Vec::new()))))
+    }
+
+    /// Appends an entry. It panics if the file cannot be written, because no verdict would be valid.
+    pub(crate) fn write(&self, who: &str, event: Event) {
+        let entry = Entry { at_ms: unix_ms(), who: who.to_owned(), event };
+        let line = serde_json::to_string(&entry).expect("an entry is valid JSON") + "\n";
+        let (file, entries) = &mut *self.lock();
+        file.write_all(line.as_bytes()).expect("the ledger can be written");
+        entries.push(entry);
+    }
+
+    /// Records the error of somebody who could not play their part.
+    pub(crate) fn write_failure(&self, who: &str, result: anyhow::Result<()>) {
+        if let Err(error) = result {
+            self.write(who, Event::Failed { error: format!("{error:#}") });
+        }
+    }
+
+    /// Returns whether an entry that was written since this time satisfies the predicate.
+    pub(crate) fn any_since(&self, since_ms: u64, predicate: impl Fn(&Entry) -> bool) -> bool {
+        self.lock().1.iter().rev().take_while(|entry| entry.at_ms >= since_ms).any(predicate)
+    }
+
+    pub(crate) fn entries(&self) -> Vec<Entry> {
+        self.lock().1.clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, (File, Vec<Entry>)> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
+    let text =
+        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let entry = |line| serde_json::from_str(line).with_context(|| format!("invalid entry: {line}"));
+    text.lines().map(entry).collect()
+}

@@ -1,0 +1,98 @@
+//! The customers and agents. Each runs on a thread, follows a script and writes the ledger.
+
+mod agent;
+mod call;
+mod customer;
+mod hearing;
+mod messages;
+
+use std::{
+    net::{Ipv4Addr, SocketAddr, UdpSocket},
+    sync::atomic::{AtomicBool, Ordering},
+    thread,
+    time::{Duration, Instant},
+};
+
+use tests::{
+    audio::test_tones::G711Law,
+    fault_injection::simulated_machine::SIP_PORT,
+    fixtures::conversation_fixture::ConversationClient,
+    phones::sip_test_phone::{CallAnswerPolicy, SipTestPhone},
+};
+
+pub(crate) use self::{
+    agent::{AGENTS, PASSWORD, work},
+    customer::{call_in, visit, wait_in_queue},
+    hearing::PROMPTS,
+    messages::{answer_messages, read_replies},
+};
+use crate::{
+    installation::{CUSTOMERS_PORT, GATEWAYS, Installation, Services, WEB_PORT},
+    ledger::Ledger,
+};
+
+/// What all people share.
+pub(crate) struct Stage<'a> {
+    pub(crate) ledger: &'a Ledger,
+    services: &'a Services,
+    voices: hearing::Voices,
+    /// The address of the scripted phones.
+    ip: Ipv4Addr,
+    /// One SIP stack serves the phones of all customers.
+    customer_phones: SipTestPhone,
+    sbc: SocketAddr,
+    gateways: [SocketAddr; 2],
+    /// A client of the desk's REST API.
+    api: ConversationClient,
+    is_over: AtomicBool,
+}
+
+impl<'a> Stage<'a> {
+    pub(crate) fn new(
+        installation: &Installation,
+        services: &'a Services,
+        ledger: &'a Ledger,
+        api_token: &str,
+    ) -> anyhow::Result<Self> {
+        let site = &installation.site;
+        let ip = site.net.host_address();
+        let customer_phones = phone(ip, CUSTOMERS_PORT)?;
+        customer_phones.use_proxy();
+        let credentials = format!("Authorization: Bearer {api_token}");
+        Ok(Self {
+            ledger,
+            services,
+            voices: hearing::Voices::new(),
+            ip,
+            customer_phones,
+            sbc: site.socket("sbc", SIP_PORT),
+            gateways: GATEWAYS.map(|id| site.socket(id, SIP_PORT)),
+            api: ConversationClient { desk: site.socket("d1", WEB_PORT), credentials },
+            is_over: AtomicBool::new(false),
+        })
+    }
+
+    /// Ends the day. Everybody finishes what they are doing, and starts nothing new.
+    pub(crate) fn end(&self) {
+        self.is_over.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_over(&self) -> bool {
+        self.is_over.load(Ordering::Relaxed)
+    }
+
+    /// Lets time pass, and returns false if the day has ended meanwhile.
+    pub(crate) fn pause(&self, duration: Duration) -> bool {
+        let end = Instant::now() + duration;
+        while !self.is_over() && Instant::now() < end {
+            thread::sleep(end.duration_since(Instant::now()).min(Duration::from_millis(500)));
+        }
+        !self.is_over()
+    }
+}
+
+fn phone(ip: Ipv4Addr, port: u16) -> anyhow::Result<SipTestPhone> {
+    // Each user has an RTP address of their own, so the default is the discard port.
+    let media = (ip, 9).into();
+    SipTestPhone::new(UdpSocket::bind((ip, port))?, media, &[G711Law::Mu], CallAnswerPolicy::Ring)
+}

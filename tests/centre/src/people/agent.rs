@@ -1,0 +1,115 @@
+//! The agents with scripted SIP phones, who log in and take breaks with star codes.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, bail};
+use tests::condition_polling::unix_ms;
+
+use super::{
+    Stage,
+    call::{Call, Handset},
+};
+use crate::ledger::{EndReason, Event, Purpose};
+
+pub(crate) const PASSWORD: &str = "a-long-secret";
+pub(crate) const AGENTS: [Agent; 9] = [
+    Agent { name: "anna", queues: RECEPTION, skills: &[] },
+    Agent { name: "boris", queues: RECEPTION, skills: &[] },
+    Agent { name: "clara", queues: RECEPTION, skills: &[] },
+    Agent { name: "david", queues: RECEPTION, skills: &[] },
+    Agent { name: "emil", queues: GENERAL, skills: &["billing"] },
+    Agent { name: "frida", queues: GENERAL, skills: &["billing"] },
+    Agent { name: "greta", queues: GENERAL, skills: &["billing"] },
+    Agent { name: "hugo", queues: GENERAL, skills: &["billing"] },
+    Agent { name: "otto", queues: &["renewals"], skills: &[] },
+];
+/// These agents serve the queue `billing` too, so only their lack of the skill keeps its calls away.
+const RECEPTION: &[&str] = &["support", "billing", "reception"];
+const GENERAL: &[&str] = &["support", "billing"];
+const BILLING_NUMBER: &str = "+4930555002";
+const REGISTER_INTERVAL: Duration = Duration::from_secs(60);
+const CALL_MS_MAX: u64 = 300_000;
+const BREAK_PERCENT: u8 = 5;
+const BREAK_LENGTH: Duration = Duration::from_secs(15);
+/// The attempts to dial a star code outlast the longest fault.
+const STAR_CODE_PATIENCE: Duration = Duration::from_secs(240);
+
+pub(crate) struct Agent {
+    pub(crate) name: &'static str,
+    pub(crate) queues: &'static [&'static str],
+    pub(crate) skills: &'static [&'static str],
+}
+
+/// Works one agent's shift, until the day is over.
+pub(crate) fn work(stage: &Stage<'_>, agent: &Agent, seed: u64) -> anyhow::Result<()> {
+    let mut rng = fastrand::Rng::with_seed(seed);
+    let phone = super::phone(stage.ip, 0)?;
+    let handset = Handset::new(stage, &phone, agent.name)?;
+    phone.register(stage.gateways[rng.usize(..2)], agent.name, PASSWORD)?;
+    dial_star_code(&handset, "*11", agent.logged_in())?;
+    dial_star_code(&handset, "*13", Event::Ready)?;
+
+    let mut registered_at = Instant::now();
+    let mut registration = String::new();
+    while stage.pause(Duration::from_millis(50)) {
+        if registered_at.elapsed() > REGISTER_INTERVAL {
+            // A registration lasts five minutes, so one that a fault loses does no harm.
+            phone.remove_call(&registration);
+            registration =
+                phone.send_register(stage.gateways[rng.usize(..2)], agent.name, PASSWORD);
+            registered_at = Instant::now();
+        }
+
+        let Some(call) = handset.incoming_call()? else { continue };
+        handle(stage, agent, call, rng.u64(500..2_000));
+        if rng.u8(..100) < BREAK_PERCENT {
+            dial_star_code(&handset, "*14", Event::Break)?;
+            stage.pause(BREAK_LENGTH);
+            dial_star_code(&handset, "*13", Event::Ready)?;
+        }
+    }
+    dial_star_code(&handset, "*12", Event::LoggedOut)
+}
+
+impl Agent {
+    pub(super) fn logged_in(&self) -> Event {
+        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+        Event::LoggedIn { queues: names(self.queues), skills: names(self.skills) }
+    }
+}
+
+fn handle(stage: &Stage<'_>, agent: &Agent, mut call: Call<'_>, ring_ms: u64) {
+    call.answer_after(ring_ms);
+    call.wait_until(CALL_MS_MAX, |call| call.speaker().is_some());
+
+    // A tone has no words, so the agent reads in the ledger what the customer asks for.
+    let wants_transfer = stage.ledger.any_since(unix_ms() - CALL_MS_MAX, |entry| {
+        call.speaker() == Some(&entry.who)
+            && matches!(entry.event, Event::Dialled { purpose: Purpose::Transfer, .. })
+    });
+    if wants_transfer && agent.queues.contains(&"reception") {
+        call.stay(3_000);
+        call.transfer(BILLING_NUMBER);
+    }
+    call.stay(CALL_MS_MAX);
+    call.hang_up(EndReason::GaveUp);
+}
+
+/// Dials a code at each gateway in turn until one confirms it, and then writes the event.
+fn dial_star_code(handset: &Handset<'_>, code: &str, event: Event) -> anyhow::Result<()> {
+    let deadline = Instant::now() + STAR_CODE_PATIENCE;
+    let mut gateways = handset.stage.gateways.into_iter().cycle();
+    while Instant::now() < deadline {
+        let gateway = gateways.next().context("there is no gateway")?;
+        let mut call = handset.dial(gateway, code, Purpose::StarCode)?;
+        if call.wait_until(3_000, |call| call.sound().is_some()) {
+            handset.write(event);
+            call.stay(3_000);
+            call.hang_up(EndReason::Done);
+            return Ok(());
+        }
+        call.hang_up(EndReason::GaveUp);
+        std::thread::sleep(Duration::from_secs(1));
+    }
+    bail!("no gateway confirmed the star code {code}")
+}

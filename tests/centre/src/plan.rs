@@ -1,0 +1,147 @@
+//! Turns the seed and the options into the day's timetable. Times count from the opening.
+
+use anyhow::ensure;
+use clap::ValueEnum as _;
+
+use crate::{
+    faults,
+    ledger::{Channel, Fault, Purpose},
+    options::Options,
+};
+
+/// Customers come in rounds, each a shuffle of this list, so that even a short day has every kind.
+const ROUND: [Errand; 15] = [
+    Errand::Call(Purpose::Support),
+    Errand::Call(Purpose::Support),
+    Errand::Call(Purpose::Support),
+    Errand::Call(Purpose::Support),
+    Errand::Call(Purpose::Support),
+    Errand::Call(Purpose::Billing),
+    Errand::Call(Purpose::Billing),
+    Errand::Call(Purpose::Overflow),
+    Errand::Call(Purpose::Callback),
+    Errand::Call(Purpose::Transfer),
+    Errand::Call(Purpose::Abandon),
+    Errand::Write(Channel::Chat),
+    Errand::Write(Channel::Chat),
+    Errand::Write(Channel::Sms),
+    Errand::Write(Channel::Email),
+];
+/// Each customer arrives at a random time within a slot of this length.
+const SLOT_MS: u64 = 3_000;
+/// How long before the opening the first customer calls.
+pub(crate) const EARLY_MS: u64 = 6_000;
+/// How long after the closing the last customer calls.
+const LATE_MS: u64 = 3_000;
+const CAMPAIGN_CONTACTS_PER_MINUTE: u64 = 2;
+
+pub(crate) struct Plan {
+    pub(crate) length_ms: u64,
+    /// The customers, in the order of their arrival.
+    pub(crate) customers: Vec<Customer>,
+    /// Each fault with its earliest start.
+    pub(crate) faults: Vec<(u64, Fault)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Customer {
+    pub(crate) arrival_ms: i64,
+    pub(crate) number: String,
+    pub(crate) errand: Errand,
+    /// How long the customer talks, or waits before abandoning.
+    pub(crate) talk_ms: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Errand {
+    Call(Purpose),
+    Write(Channel),
+    AnswerCampaign,
+}
+
+impl Plan {
+    pub(crate) fn new(options: &Options) -> anyhow::Result<Self> {
+        let length_ms = options.minutes * 60_000;
+        let faults = schedule(&selected_faults(options), length_ms)?;
+        Ok(Self { length_ms, customers: customers(options.seed, length_ms), faults })
+    }
+}
+
+fn customers(seed: u64, length_ms: u64) -> Vec<Customer> {
+    let mut rng = fastrand::Rng::with_seed(seed);
+    let mut arrivals = vec![(-EARLY_MS.cast_signed(), Errand::Call(Purpose::Probe))];
+    let contacts = length_ms / 60_000 * CAMPAIGN_CONTACTS_PER_MINUTE;
+    arrivals.extend((0..contacts).map(|_| (0, Errand::AnswerCampaign)));
+
+    let mut round = Vec::new();
+    for slot in 1..length_ms / SLOT_MS - 1 {
+        if round.is_empty() {
+            round = ROUND.to_vec();
+            rng.shuffle(&mut round);
+        }
+        let arrival_ms = slot * SLOT_MS + rng.u64(..SLOT_MS);
+        arrivals.extend(round.pop().map(|errand| (arrival_ms.cast_signed(), errand)));
+    }
+    arrivals.push(((length_ms + LATE_MS).cast_signed(), Errand::Call(Purpose::Probe)));
+
+    let customer = |(index, (arrival_ms, errand))| Customer {
+        arrival_ms,
+        number: format!("+4915110{index:05}1"),
+        errand,
+        talk_ms: rng.u64(6_000..16_000),
+    };
+    arrivals.into_iter().enumerate().map(customer).collect()
+}
+
+fn selected_faults(options: &Options) -> Vec<Fault> {
+    let mut selected = options.faults.clone();
+    if selected.is_empty() && !options.no_faults {
+        selected = Fault::value_variants().to_vec();
+    }
+    if options.former.is_some() {
+        selected.insert(selected.len().div_ceil(2), Fault::RollingUpgrade);
+    }
+    selected
+}
+
+/// Spreads the faults over the day, with equal pauses before, between and after them.
+fn schedule(selected: &[Fault], length_ms: u64) -> anyhow::Result<Vec<(u64, Fault)>> {
+    let needed_ms: u64 = selected.iter().map(|fault| faults::budget_ms(*fault)).sum();
+    ensure!(
+        needed_ms < length_ms,
+        "the faults do not fit into the day; pass --minutes {}, fewer --faults or --no-faults",
+        needed_ms / 60_000 + 1
+    );
+
+    let pause_ms = (length_ms - needed_ms) / (selected.len() as u64 + 1);
+    let mut end_ms = 0;
+    let place = |fault: &Fault| {
+        let start_ms = end_ms + pause_ms;
+        end_ms = start_ms + faults::budget_ms(*fault);
+        (start_ms, *fault)
+    };
+    Ok(selected.iter().map(place).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seed_decides_the_customers() {
+        assert_eq!(customers(1, 60_000), customers(1, 60_000));
+        assert_ne!(customers(1, 60_000), customers(2, 60_000));
+    }
+
+    #[test]
+    fn shortest_day_has_every_errand() {
+        let customers = customers(7, 60_000);
+        assert!(ROUND.iter().all(|errand| customers.iter().any(|it| it.errand == *errand)));
+    }
+
+    #[test]
+    fn faults_that_do_not_fit_are_refused() {
+        assert!(schedule(Fault::value_variants(), 60_000).is_err());
+        assert!(schedule(Fault::value_variants(), 20 * 60_000).is_ok());
+    }
+}

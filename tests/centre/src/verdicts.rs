@@ -1,0 +1,92 @@
+//! Judges a day. The verdicts depend on nothing but its ledger.
+
+mod calls;
+mod history;
+mod operations;
+mod routing;
+#[cfg(test)]
+mod tests;
+mod timeline;
+
+use std::fmt;
+
+use self::timeline::Timeline;
+use crate::ledger::Entry;
+
+/// A rule checks each case that it applies to.
+type Rule = fn(&Timeline<'_>, &mut Verdict);
+
+const RULES: [(&str, Rule); 17] = [
+    ("the day ran as planned", operations::day_ran_as_planned),
+    ("callers are answered within 5 s", calls::callers_are_answered),
+    ("no call is lost", calls::no_call_is_lost),
+    ("audio gaps are short", calls::audio_gaps_are_short),
+    ("both parties hear each other", calls::parties_hear_each_other),
+    ("the centre keeps its hours", routing::hours_are_kept),
+    ("waiting callers reach an agent", routing::callers_reach_an_agent),
+    ("billing calls reach the skill", routing::billing_reaches_the_skill),
+    ("calls overflow on time", routing::calls_overflow_on_time),
+    ("transfers arrive", routing::transfers_arrive),
+    ("callbacks and the campaign call once", routing::customers_are_called_once),
+    ("messages arrive once", history::messages_arrive_once),
+    ("the history has each call and its times", history::contacts_are_right),
+    ("conversations are recorded", history::conversations_are_recorded),
+    ("a hung disk stops routing for at most 5 s", operations::routing_survives_a_hung_disk),
+    ("refused callers raise an alert in 2 minutes", operations::refusals_raise_an_alert),
+    ("a healthy cluster holds no election", operations::elections_have_a_cause),
+];
+const VIOLATIONS_PRINTED_MAX: usize = 8;
+
+#[derive(Debug, Default)]
+pub(crate) struct Verdict {
+    rule: &'static str,
+    /// The number of cases that were checked. A rule that has found none has failed.
+    cases: usize,
+    violations: Vec<String>,
+    /// True if the rule is about a fault that this day did not have.
+    is_skipped: bool,
+}
+
+pub(crate) fn judge(entries: &[Entry]) -> Vec<Verdict> {
+    let timeline = Timeline::new(entries);
+    let apply = |(rule, check): (&'static str, Rule)| {
+        let mut verdict = Verdict { rule, ..Verdict::default() };
+        check(&timeline, &mut verdict);
+        verdict
+    };
+    RULES.into_iter().map(apply).filter(|verdict| !verdict.is_skipped).collect()
+}
+
+/// Returns whether the stored contacts and recordings agree with the callers' entries.
+pub(crate) fn is_history_complete(entries: &[Entry]) -> bool {
+    let timeline = Timeline::new(entries);
+    let mut verdict = Verdict::default();
+    history::contacts_are_right(&timeline, &mut verdict);
+    history::conversations_are_recorded(&timeline, &mut verdict);
+    verdict.violations.is_empty()
+}
+
+impl Verdict {
+    pub(crate) fn has_passed(&self) -> bool {
+        self.cases > 0 && self.violations.is_empty()
+    }
+
+    fn check(&mut self, is_right: bool, violation: impl FnOnce() -> String) {
+        self.cases += 1;
+        if !is_right {
+            self.violations.push(violation());
+        }
+    }
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { rule, cases, violations, .. } = self;
+        let word = if self.has_passed() { "passed" } else { "FAILED" };
+        writeln!(formatter, "{word}  {rule} ({} of {cases})", cases - violations.len())?;
+        for violation in violations.iter().take(VIOLATIONS_PRINTED_MAX) {
+            writeln!(formatter, "        {violation}")?;
+        }
+        Ok(())
+    }
+}

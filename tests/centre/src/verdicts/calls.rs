@@ -1,0 +1,111 @@
+//! The rules for every call: it is answered, is not lost, and has audio in both directions.
+
+use super::{
+    Verdict,
+    timeline::{Leg, Timeline, overlap},
+};
+use crate::ledger::{EndReason, Fault, Purpose, Sound};
+
+const ANSWER_MS_MAX: u64 = 5_000;
+const PACKET_MS: u64 = 20;
+const GAP_MS_MAX: u64 = 200;
+const FAILOVER_MS_MAX: u64 = 3_000;
+/// The silence between two different sounds, or before the end, waits for a routing decision.
+const CHANGE_MS_MAX: u64 = 5_000;
+pub(super) const REROUTE_MS_MAX: u64 = 5_000;
+
+pub(super) fn callers_are_answered(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for call in day.served_calls().filter(|call| call.purpose.is_some()) {
+        // A call that is being set up may be lost with its gateway, or refused during an election.
+        let setup = call.time.start..call.connected_ms.unwrap_or(call.time.end);
+        let dialled = call.time.start..call.time.start + 500;
+        if day.touches(&setup, Fault::GatewaySigkill, 200)
+            || day.touches(&dialled, Fault::DiskHang, REROUTE_MS_MAX)
+        {
+            continue;
+        }
+
+        let delay_ms =
+            call.greeting().map(|(_, since_ms)| since_ms.saturating_sub(call.time.start));
+        verdict.check(delay_ms.is_some_and(|delay_ms| delay_ms <= ANSWER_MS_MAX), || {
+            let outcome = match delay_ms {
+                Some(delay_ms) => format!("was greeted after {delay_ms} ms"),
+                None => format!("was not greeted: {:?}", call.end),
+            };
+            format!("{} dialled {} and {outcome}", call.who, day.when(call.time.start))
+        });
+    }
+}
+
+pub(super) fn no_call_is_lost(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for call in day.served_calls().filter(|call| !call.heard.is_empty()) {
+        let loss = loss(call);
+        verdict.check(loss.is_none(), || {
+            format!("{} {} {}", call.who, loss.unwrap_or_default(), day.when(call.time.end))
+        });
+    }
+}
+
+fn loss(call: &Leg<'_>) -> Option<&'static str> {
+    let is_closed = matches!(call.greeting(), Some((Sound::Closed, _)));
+    let awaits_callback = call.purpose == Some(Purpose::Callback) && call.pressed_ms.is_some();
+    let speakers_max = if call.purpose == Some(Purpose::Transfer) { 2 } else { 1 };
+    let last_speaker = call.speakers().get(speakers_max - 1).copied();
+    let talked_ms =
+        call.voices().find(|(name, _)| Some(*name) == last_speaker).map(|it| it.1.start);
+    let is_requeued = call.speakers().len() > speakers_max
+        || call.heard.iter().any(|(sound, time)| {
+            **sound == Sound::Music && talked_ms.is_some_and(|since_ms| time.start > since_ms)
+        });
+
+    match call.end {
+        None => Some("had a call that never ended"),
+        Some(EndReason::Silence) => Some("hung up after a long silence"),
+        _ if !call.is_customers() => None,
+        Some(EndReason::Remote) if !is_closed && !awaits_callback => Some("was disconnected"),
+        _ if is_requeued => Some("lost the agent in the call that ended"),
+        _ => None,
+    }
+}
+
+pub(super) fn audio_gaps_are_short(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for call in day.served_calls() {
+        for (index, (sound, time)) in call.heard.iter().enumerate() {
+            // Built-in prompts and ringback have pauses of their own.
+            if **sound == Sound::Other {
+                continue;
+            }
+            let next = call.heard.get(index + 1);
+            let gap = time.end + PACKET_MS..next.map_or(call.time.end, |(_, next)| next.start);
+            let limit_ms = if next.is_none_or(|(next, _)| next != sound) {
+                CHANGE_MS_MAX
+            } else if day.touches(&gap, Fault::GatewaySigkill, FAILOVER_MS_MAX) {
+                FAILOVER_MS_MAX
+            } else {
+                GAP_MS_MAX
+            };
+
+            let gap_ms = gap.end.saturating_sub(gap.start);
+            verdict.check(gap_ms <= limit_ms || gap_ms - day.stalled_ms(&gap) <= limit_ms, || {
+                let when = day.when(gap.start);
+                format!("{} heard nothing for {gap_ms} ms {when}, after {sound:?}", call.who)
+            });
+        }
+    }
+}
+
+/// Somebody who hears a person for a second must be heard by that person meanwhile. That also finds
+/// a voice in the wrong call.
+pub(super) fn parties_hear_each_other(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for call in day.served_calls() {
+        for (speaker, time) in call.voices().filter(|(_, time)| time.end - time.start >= 1_000) {
+            let own_calls = day.calls.iter().filter(|other| other.who == speaker);
+            let is_heard = own_calls
+                .flat_map(Leg::voices)
+                .any(|(name, other)| name == call.who && overlap(time, other) > 0);
+            verdict.check(is_heard && speaker != call.who, || {
+                format!("{} heard {speaker} {}, but was not heard", call.who, day.when(time.start))
+            });
+        }
+    }
+}
