@@ -19,7 +19,7 @@ const CONTACTS: &str = "\
 /// Ogg Opus counts samples at 48 kHz.
 const SAMPLES_PER_MS: u64 = 48;
 
-/// Waits until the history agrees with the ledger, or has had enough time to, and then copies it.
+/// Waits until the history has every call of the ledger, or has had enough time, and then copies it.
 pub(crate) fn copy_history(
     installation: &Installation,
     token: &str,
@@ -32,7 +32,7 @@ pub(crate) fn copy_history(
         let entry = |event| Entry { at_ms: 0, who: OPERATOR.to_owned(), event };
         let mut entries = ledger.entries();
         entries.extend(events.iter().cloned().map(entry));
-        ensure!(verdicts::is_history_complete(&entries), "it differs from the ledger");
+        ensure!(verdicts::is_history_complete(&entries), "calls are missing");
         Ok(())
     });
 

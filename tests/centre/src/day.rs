@@ -15,7 +15,7 @@ use crate::{
     ledger::{Event, Ledger, OPERATOR},
     monitor::Monitor,
     options::Options,
-    people::{self, AGENTS, Stage},
+    people::{self, Agent, Stage},
     plan::{EARLY_MS, Errand, Plan},
     sandbox::SCRATCH,
 };
@@ -36,9 +36,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
     thread::scope(|scope| {
         // The threads of the scope end only with the day, also after a panic.
         let _end_of_day = EndOfDay(stage);
-        for (seed, agent) in (options.seed << 8..).zip(&AGENTS) {
-            scope.spawn(move || ledger.write_failure(agent.name, people::work(stage, agent, seed)));
-        }
+        start_shifts(scope, &installation, stage, options)?;
         scope.spawn(|| people::answer_messages(stage));
         scope.spawn(|| ledger.write_failure(OPERATOR, people::read_replies(stage)));
         scope.spawn(|| monitor.watch(stage));
@@ -61,6 +59,36 @@ impl Drop for EndOfDay<'_> {
     }
 }
 
+/// Those with real phones become ready first, so that even a short day has calls for them.
+fn start_shifts<'scope, 'env>(
+    day: &'scope Scope<'scope, 'env>,
+    installation: &Installation,
+    stage: &'env Stage<'env>,
+    options: &Options,
+) -> anyhow::Result<()> {
+    let ledger = stage.ledger;
+    let wait_until_ready = |agent: &Agent| {
+        retry("the agents are ready", || {
+            let is_ready =
+                ledger.any_since(0, |it| it.who == agent.name && it.event == Event::Ready);
+            ensure!(is_ready, "{} is not ready; see the ledger and the logs", agent.name);
+            Ok(())
+        })
+    };
+
+    for (seed, agent) in (options.seed << 8..).zip(options.agents()) {
+        if let Some(script) = installation.homes.script(&installation.site, agent)? {
+            day.spawn(move || {
+                ledger.write_failure(agent.name, people::work_at_home(stage, agent, script))
+            });
+            wait_until_ready(agent)?;
+        } else {
+            day.spawn(move || ledger.write_failure(agent.name, people::work(stage, agent, seed)));
+        }
+    }
+    options.agents().try_for_each(wait_until_ready)
+}
+
 /// Returns when the last caller has left.
 fn run_business_hours<'scope, 'env>(
     day: &'scope Scope<'scope, 'env>,
@@ -70,11 +98,6 @@ fn run_business_hours<'scope, 'env>(
     seed: u64,
 ) -> anyhow::Result<()> {
     let ledger = stage.ledger;
-    retry("the agents are ready", || {
-        let ready = ledger.entries().iter().filter(|entry| entry.event == Event::Ready).count();
-        ensure!(ready >= AGENTS.len(), "{ready} agents are ready; see the ledger");
-        Ok(())
-    })?;
     import_campaign(installation, plan)?;
 
     // Business hours are whole minutes.

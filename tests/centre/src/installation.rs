@@ -4,6 +4,7 @@ mod certificates;
 mod cluster;
 mod configuration;
 mod database;
+mod homes;
 mod prometheus;
 mod sbc;
 mod services;
@@ -26,13 +27,14 @@ pub(crate) use self::{
     cluster::{Cluster, GATEWAYS, NODES, PROCESSES, WEB_PORT, disk},
     configuration::{configure, open_between, set_retention},
     database::Database,
+    homes::Homes,
     prometheus::PROMETHEUS_PORT,
     sbc::{CUSTOMERS_PORT, wait_for_gateways},
     services::Services,
 };
 use crate::options::Options;
 
-const OTHER_MACHINES: [&str; 6] = ["dns", "db", "pooler", "sbc", "prometheus", "home"];
+const OTHER_MACHINES: [&str; 6] = ["dns", "db", "pooler", "sbc", "prometheus", homes::LAPTOP];
 /// How long a server may take to start or to recover on a busy machine.
 const READY_TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -40,6 +42,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(90);
 pub(crate) struct Installation {
     pub(crate) cluster: Cluster,
     pub(crate) database: Database,
+    pub(crate) homes: Homes,
     pub(crate) site: Site,
 }
 
@@ -64,7 +67,8 @@ impl Installation {
         let cluster = Cluster::start(&mut site, options, &services)?;
         sbc::start(&mut site, options)?;
         prometheus::start(&mut site, &options.rules)?;
-        Ok((Self { cluster, database, site }, services))
+        let homes = Homes::start(&mut site)?;
+        Ok((Self { cluster, database, homes, site }, services))
     }
 }
 

@@ -31,7 +31,7 @@ pub(crate) struct Entry {
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub(crate) enum Event {
     Day { seed: u64, opens_ms: u64, closes_ms: u64 },
-    LoggedIn { queues: Vec<String>, skills: Vec<String> },
+    LoggedIn { phone: Phone, queues: Vec<String>, skills: Vec<String> },
     Ready,
     Break,
     LoggedOut,
@@ -52,6 +52,14 @@ pub(crate) enum Event {
     Election { shard: u32, term: u64 },
     Stored { call: String, started_ms: u64, duration_ms: u64, recorded_ms: u64 },
     Failed { error: String },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Phone {
+    Scripted,
+    Baresip,
+    Chromium,
 }
 
 /// Why somebody dials.

@@ -4,7 +4,10 @@ use std::path::PathBuf;
 
 use clap::{Parser, ValueEnum};
 
-use crate::ledger::Fault;
+use crate::{
+    ledger::{Fault, Phone},
+    people::{AGENTS, Agent},
+};
 
 /// Plays a working day in the reference centre, and judges it by the ledger. It needs root.
 #[derive(Debug, Parser)]
@@ -21,6 +24,9 @@ pub(crate) struct Options {
     /// Plays a day without faults.
     #[arg(long, conflicts_with = "faults")]
     pub(crate) no_faults: bool,
+    /// Leaves out the agents with baresip and Chromium, which saves CPU time.
+    #[arg(long)]
+    pub(crate) no_real_phones: bool,
     /// The folder with cordboard and cordctl [default: this program's folder]
     #[arg(long, value_name = "DIR")]
     pub(crate) binaries: Option<PathBuf>,
@@ -48,4 +54,11 @@ pub(crate) struct Options {
 pub(crate) enum RecordRoute {
     Name,
     Address,
+}
+
+impl Options {
+    /// Returns the agents who work on this day.
+    pub(crate) fn agents(&self) -> impl Iterator<Item = &'static Agent> {
+        AGENTS.iter().filter(|agent| agent.phone == Phone::Scripted || !self.no_real_phones)
+    }
 }

@@ -5,6 +5,7 @@ mod call;
 mod customer;
 mod hearing;
 mod messages;
+mod real_phone;
 
 use std::{
     net::{Ipv4Addr, SocketAddr, UdpSocket},
@@ -21,10 +22,11 @@ use tests::{
 };
 
 pub(crate) use self::{
-    agent::{AGENTS, PASSWORD, work},
+    agent::{AGENTS, Agent, PASSWORD, work},
     customer::{call_in, visit, wait_in_queue},
     hearing::PROMPTS,
     messages::{answer_messages, read_replies},
+    real_phone::work_at_home,
 };
 use crate::{
     installation::{CUSTOMERS_PORT, GATEWAYS, Installation, Services, WEB_PORT},
@@ -57,7 +59,7 @@ impl<'a> Stage<'a> {
         let site = &installation.site;
         let ip = site.net.host_address();
         let customer_phones = phone(ip, CUSTOMERS_PORT)?;
-        customer_phones.use_proxy();
+
         let credentials = format!("Authorization: Bearer {api_token}");
         Ok(Self {
             ledger,
@@ -94,5 +96,8 @@ impl<'a> Stage<'a> {
 fn phone(ip: Ipv4Addr, port: u16) -> anyhow::Result<SipTestPhone> {
     // Each user has an RTP address of their own, so the default is the discard port.
     let media = (ip, 9).into();
-    SipTestPhone::new(UdpSocket::bind((ip, port))?, media, &[G711Law::Mu], CallAnswerPolicy::Ring)
+    let socket = UdpSocket::bind((ip, port))?;
+    let phone = SipTestPhone::new(socket, media, &[G711Law::Mu], CallAnswerPolicy::Ring)?;
+    phone.use_strict_dialogs();
+    Ok(phone)
 }

@@ -57,13 +57,13 @@ pub(crate) fn judge(entries: &[Entry]) -> Vec<Verdict> {
     RULES.into_iter().map(apply).filter(|verdict| !verdict.is_skipped).collect()
 }
 
-/// Returns whether the stored contacts and recordings agree with the callers' entries.
+/// Returns whether every call has a contact, and every conversation its recording.
 pub(crate) fn is_history_complete(entries: &[Entry]) -> bool {
     let timeline = Timeline::new(entries);
     let mut verdict = Verdict::default();
-    history::contacts_are_right(&timeline, &mut verdict);
+
     history::conversations_are_recorded(&timeline, &mut verdict);
-    verdict.violations.is_empty()
+    verdict.violations.is_empty() && history::has_every_contact(&timeline)
 }
 
 impl Verdict {

@@ -182,10 +182,11 @@ impl SipTestPhone {
         self.agent().telephone_events = enabled;
     }
 
-    /// Makes the phone work behind a proxy that record-routes (RFC 3261 section 12.1). Each future
-    /// dialog then keeps its route set, and sends all its requests to the peer that it began with.
-    pub fn use_proxy(&self) {
-        self.agent().is_behind_proxy = true;
+    /// Makes the phone follow two more rules of RFC 3261 section 12. A dialog keeps its route set, and
+    /// then sends its requests to the proxy that it began with. A re-INVITE for an unknown dialog gets
+    /// 481 instead of ringing.
+    pub fn use_strict_dialogs(&self) {
+        self.agent().has_strict_dialogs = true;
     }
 
     /// Calls a number and returns the Call-ID.

@@ -25,6 +25,7 @@ pub(crate) const GATEWAYS: [&str; 2] = ["g1", "g2"];
 /// All processes, in the order of a rolling upgrade.
 pub(crate) const PROCESSES: [&str; 8] = ["n1", "n2", "n3", "w1", "w2", "g1", "g2", "d1"];
 pub(crate) const WEB_PORT: u16 = 8_080;
+const WEBSOCKET_PORT: u16 = 8_088;
 
 pub(crate) struct Cluster {
     /// The folder of the release under test.
@@ -173,6 +174,7 @@ fn command_line(site: &Site, services: &Services, id: &str) -> (AccessRole, Stri
             let flags = format!(
                 "gateway {client} --grpc {ip}:{GRPC_PORT} --sip {ip}:5060 --tls-listen {ip}:5061 \
                  --tls-certificate {SCRATCH}/gateways.pem --tls-key {SCRATCH}/gateways.key \
+                 --ws-listen {ip}:{WEBSOCKET_PORT} \
                  --tls-roots {SCRATCH}/sip-ca.pem {store} --recording-spool {SCRATCH}/{id}-spool"
             );
             (AccessRole::Gateway, flags)
@@ -186,6 +188,10 @@ fn command_line(site: &Site, services: &Services, id: &str) -> (AccessRole, Stri
             );
             (AccessRole::Worker, flags)
         }
-        _ => (AccessRole::Desk, format!("desk {client} --web {ip}:{WEB_PORT}")),
+        _ => {
+            let urls =
+                GATEWAYS.map(|id| format!("ws://{id}.centre.test:{WEBSOCKET_PORT}")).join(",");
+            (AccessRole::Desk, format!("desk {client} --web {ip}:{WEB_PORT} --sip-ws-urls {urls}"))
+        }
     }
 }

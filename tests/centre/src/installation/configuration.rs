@@ -9,8 +9,9 @@ use tests::{
 
 use super::{Cluster, Installation, Services, retry, services::SERVICES_HOST};
 use crate::{
+    ledger::Phone,
     options::Options,
-    people::{AGENTS, PASSWORD, PROMPTS},
+    people::{PASSWORD, PROMPTS},
     sandbox::SCRATCH,
 };
 
@@ -42,12 +43,15 @@ pub(crate) fn configure(
         write_wav(format!("{SCRATCH}/{name}.wav").as_ref(), hz, length_ms)?;
         documents.push(format!("{{ kind: Prompt, name: {name}, file: {name}.wav }}"));
     }
-    for agent in &AGENTS {
+    for agent in options.agents() {
         let mut document = json!({
             "kind": "Agent", "name": agent.name, "password": PASSWORD, "queues": agent.queues,
         });
         for skill in agent.skills {
             document["skills"][*skill] = json!(80);
+        }
+        if agent.phone == Phone::Baresip {
+            document["start"] = json!("ready");
         }
         documents.push(document.to_string());
     }

@@ -1,4 +1,4 @@
-//! The agents with scripted SIP phones, who log in and take breaks with star codes.
+//! The agents, and the shift of those with scripted SIP phones, who use star codes.
 
 use std::time::{Duration, Instant};
 
@@ -9,19 +9,21 @@ use super::{
     Stage,
     call::{Call, Handset},
 };
-use crate::ledger::{EndReason, Event, Purpose};
+use crate::ledger::{EndReason, Event, Phone, Purpose};
 
 pub(crate) const PASSWORD: &str = "a-long-secret";
-pub(crate) const AGENTS: [Agent; 9] = [
-    Agent { name: "anna", queues: RECEPTION, skills: &[] },
-    Agent { name: "boris", queues: RECEPTION, skills: &[] },
-    Agent { name: "clara", queues: RECEPTION, skills: &[] },
-    Agent { name: "david", queues: RECEPTION, skills: &[] },
-    Agent { name: "emil", queues: GENERAL, skills: &["billing"] },
-    Agent { name: "frida", queues: GENERAL, skills: &["billing"] },
-    Agent { name: "greta", queues: GENERAL, skills: &["billing"] },
-    Agent { name: "hugo", queues: GENERAL, skills: &["billing"] },
-    Agent { name: "otto", queues: &["renewals"], skills: &[] },
+pub(crate) const AGENTS: [Agent; 11] = [
+    Agent { name: "berta", phone: Phone::Baresip, queues: &["support"], skills: &[] },
+    Agent { name: "carl", phone: Phone::Chromium, queues: &["support"], skills: &[] },
+    Agent { name: "anna", phone: Phone::Scripted, queues: RECEPTION, skills: &[] },
+    Agent { name: "boris", phone: Phone::Scripted, queues: RECEPTION, skills: &[] },
+    Agent { name: "clara", phone: Phone::Scripted, queues: RECEPTION, skills: &[] },
+    Agent { name: "david", phone: Phone::Scripted, queues: RECEPTION, skills: &[] },
+    Agent { name: "emil", phone: Phone::Scripted, queues: GENERAL, skills: &["billing"] },
+    Agent { name: "frida", phone: Phone::Scripted, queues: GENERAL, skills: &["billing"] },
+    Agent { name: "greta", phone: Phone::Scripted, queues: GENERAL, skills: &["billing"] },
+    Agent { name: "hugo", phone: Phone::Scripted, queues: GENERAL, skills: &["billing"] },
+    Agent { name: "otto", phone: Phone::Scripted, queues: &["renewals"], skills: &[] },
 ];
 /// These agents serve the queue `billing` too, so only their lack of the skill keeps its calls away.
 const RECEPTION: &[&str] = &["support", "billing", "reception"];
@@ -36,6 +38,7 @@ const STAR_CODE_PATIENCE: Duration = Duration::from_secs(240);
 
 pub(crate) struct Agent {
     pub(crate) name: &'static str,
+    pub(crate) phone: Phone,
     pub(crate) queues: &'static [&'static str],
     pub(crate) skills: &'static [&'static str],
 }
@@ -74,7 +77,11 @@ pub(crate) fn work(stage: &Stage<'_>, agent: &Agent, seed: u64) -> anyhow::Resul
 impl Agent {
     pub(super) fn logged_in(&self) -> Event {
         let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
-        Event::LoggedIn { queues: names(self.queues), skills: names(self.skills) }
+        Event::LoggedIn {
+            phone: self.phone,
+            queues: names(self.queues),
+            skills: names(self.skills),
+        }
     }
 }
 

@@ -21,15 +21,15 @@ use super::{
 };
 use crate::ledger::{EndReason, Event, Purpose, Sound};
 
-const PACKET_MS: u64 = 20;
-const PACKET_SAMPLES: usize = 160;
+pub(super) const PACKET_MS: u64 = 20;
+pub(super) const PACKET_SAMPLES: usize = 160;
 const RTP_HEADER_BYTES: usize = 12;
 const TELEPHONE_EVENT: u8 = 101;
 const MARKER: u8 = 0x80;
 /// A thread that is this late was stalled by the test machine, and not by Cordboard.
 const STALL_MS: u64 = 40;
 /// People hang up after this much silence.
-const SILENCE_MS: u64 = 10_000;
+pub(super) const SILENCE_MS: u64 = 10_000;
 
 /// One person's phone.
 pub(super) struct Handset<'a> {
@@ -291,8 +291,8 @@ impl Call<'_> {
     }
 
     fn write_span(&self, span: Option<Span>) {
-        if let Some(Span { sound, since_ms, until_ms, .. }) = span {
-            self.handset.write(Event::Heard { call: self.id.clone(), sound, since_ms, until_ms });
+        if let Some(span) = span {
+            self.handset.write(span.into_event(&self.id));
         }
     }
 }

@@ -6,9 +6,9 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use tests::audio::test_tones::RATE_HZ;
+use ::tests::audio::test_tones::RATE_HZ;
 
-use crate::ledger::Sound;
+use crate::ledger::{Event, Sound};
 
 /// The name, meaning, frequency and length in milliseconds of each prompt.
 pub(crate) const PROMPTS: [(&str, Sound, u32, usize); 3] = [
@@ -35,9 +35,9 @@ struct VoicePool {
 /// One sound without a pause, from the arrival of its first packet to that of its last.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Span {
-    pub(super) sound: Sound,
-    pub(super) since_ms: u64,
-    pub(super) until_ms: u64,
+    sound: Sound,
+    since_ms: u64,
+    until_ms: u64,
     packets: u32,
 }
 
@@ -77,6 +77,13 @@ impl Voices {
 
     fn lock(&self) -> MutexGuard<'_, VoicePool> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Span {
+    pub(super) fn into_event(self, call: &str) -> Event {
+        let Self { sound, since_ms, until_ms, .. } = self;
+        Event::Heard { call: call.to_owned(), sound, since_ms, until_ms }
     }
 }
 
@@ -127,7 +134,7 @@ fn frequency(samples: &[i16]) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
-    use tests::audio::test_tones::{G711Law, sine_second};
+    use ::tests::audio::test_tones::{G711Law, sine_second};
 
     use super::*;
 

@@ -75,6 +75,10 @@ pub(super) fn conversations_are_recorded(day: &Timeline<'_>, verdict: &mut Verdi
     }
 }
 
+pub(super) fn has_every_contact(day: &Timeline<'_>) -> bool {
+    inbound_calls(day).all(|call| !stored(day, call).is_empty())
+}
+
 fn inbound_calls<'a>(day: &'a Timeline<'a>) -> impl Iterator<Item = &'a Leg<'a>> {
     day.served_calls().filter(|call| call.purpose.is_some() && call.greeting().is_some())
 }

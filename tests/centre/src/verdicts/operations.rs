@@ -5,7 +5,7 @@ use super::{
     calls::REROUTE_MS_MAX,
     timeline::{Leg, Timeline},
 };
-use crate::ledger::{Event, Fault};
+use crate::ledger::{Event, Fault, Phone};
 
 const ALERT_MS_MAX: u64 = 120_000;
 /// The operator polls, so an election can be noticed after its fault has been repaired.
@@ -15,8 +15,19 @@ const NOTICE_MS: u64 = 5_000;
 pub(super) fn day_ran_as_planned(day: &Timeline<'_>, verdict: &mut Verdict) {
     verdict.check(!day.hours.is_empty(), || "the centre never opened".to_owned());
     for entry in day.entries {
-        if let Event::Failed { error } = &entry.event {
-            verdict.check(false, || format!("{} {}: {error}", entry.who, day.when(entry.at_ms)));
+        match &entry.event {
+            Event::Failed { error } => {
+                verdict
+                    .check(false, || format!("{} {}: {error}", entry.who, day.when(entry.at_ms)));
+            }
+            Event::LoggedIn { phone, .. } if *phone != Phone::Scripted => {
+                let has_talked = day
+                    .calls
+                    .iter()
+                    .any(|call| call.who == entry.who && !call.speakers().is_empty());
+                verdict.check(has_talked, || format!("{} heard nobody with {phone:?}", entry.who));
+            }
+            _ => {}
         }
     }
     for (fault, time) in &day.faults {

@@ -18,8 +18,13 @@ impl Day {
             "day",
             json!({ "seed": 1, "opens_ms": 10_000, "closes_ms": 1_000_000 }),
         );
-        day.add(0, "anna", "logged-in", json!({ "queues": [], "skills": [] }));
-        day.add(0, "emil", "logged-in", json!({ "queues": [], "skills": ["billing"] }));
+        day.add(0, "anna", "logged-in", json!({ "phone": "scripted", "queues": [], "skills": [] }));
+        day.add(
+            0,
+            "emil",
+            "logged-in",
+            json!({ "phone": "scripted", "queues": [], "skills": ["billing"] }),
+        );
         day.call(20, "+1", "billing", &[("emil", 23, 30)]);
         day.call(40, "+2", "overflow", &[("anna", 48, 55)]);
         day.call(60, "+3", "transfer", &[("anna", 63, 66), ("emil", 67, 75)]);
@@ -139,6 +144,8 @@ fn rule_without_cases_fails() {
 fn failed_script_and_idle_fault_fail() {
     expect(|day| day.add(0, "anna", "failed", json!({ "error": "no phone" })), &["as planned"]);
     expect(|day| day.fault("gateway-drain", 200, 210), &["as planned"]);
+    let unused = json!({ "phone": "chromium", "queues": [], "skills": [] });
+    expect(|day| day.add(0, "carl", "logged-in", unused), &["as planned"]);
 }
 
 #[test]

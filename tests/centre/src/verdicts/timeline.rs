@@ -6,6 +6,7 @@ use crate::ledger::{EndReason, Entry, Event, Fault, Purpose, Sound};
 
 /// Calls need this long to return to normal after the gateways have reached the nodes again.
 const RECOVERY_MS: u64 = 5_000;
+const NOISE_MS: u64 = 200;
 
 pub(super) struct Timeline<'a> {
     pub(super) entries: &'a [Entry],
@@ -165,6 +166,9 @@ fn legs(entries: &[Entry]) -> Vec<Leg<'_>> {
         match event {
             Event::Connected { .. } => leg.connected_ms = Some(*at_ms),
             Event::Pressed { .. } => leg.pressed_ms = leg.pressed_ms.or(Some(*at_ms)),
+            // A phone that conceals a loss makes a short noise, which is a part of the gap.
+            Event::Heard { sound: Sound::Other, since_ms, until_ms, .. }
+                if until_ms - since_ms < NOISE_MS => {}
             Event::Heard { sound, since_ms, until_ms, .. } => {
                 leg.heard.push((sound, *since_ms..*until_ms))
             }

@@ -16,8 +16,8 @@ pub(super) struct SipUserAgent {
     pub(super) policy: CallAnswerPolicy,
     /// Whether the phone's SDP includes telephone-event.
     pub(super) telephone_events: bool,
-    /// Whether dialogs keep a route set, and send their requests to the proxy.
-    pub(super) is_behind_proxy: bool,
+    /// Whether dialogs keep a route set, and a re-INVITE needs a known dialog.
+    pub(super) has_strict_dialogs: bool,
     /// The status code for responses to OPTIONS.
     pub(super) options_status: u16,
     /// Number of OPTIONS requests received.
@@ -86,7 +86,7 @@ impl SipUserAgent {
         Self {
             policy,
             telephone_events: true,
-            is_behind_proxy: false,
+            has_strict_dialogs: false,
             options_status,
             options_received,
             registrar,
@@ -338,7 +338,10 @@ impl SipUserAgent {
             None if matches!(message.method(), "INVITE" | "REGISTER")
                 && self.challenge_if_needed(&message, from) => {}
             None if message.method() == "REGISTER" => self.handle_register(&message, from),
-            None if message.method() == "INVITE" && !self.calls.contains_key(&id) => {
+            None if message.method() == "INVITE"
+                && !self.calls.contains_key(&id)
+                && !(self.has_strict_dialogs && message.header("To").contains(";tag=")) =>
+            {
                 self.handle_invite(&id, &message, from, text);
             }
             None => self.handle_request(&id, &message, from),
@@ -388,7 +391,7 @@ impl SipUserAgent {
         let local =
             sip_parsing::user(message.start.split(' ').nth(1).unwrap_or_default()).to_owned();
         let contact_uri = sip_parsing::uri(message.header("Contact")).to_owned();
-        let routes = if self.is_behind_proxy { message.record_routes() } else { Vec::new() };
+        let routes = if self.has_strict_dialogs { message.record_routes() } else { Vec::new() };
         let to = sip_parsing::host(&contact_uri).filter(|_| routes.is_empty()).unwrap_or(from);
         let dialog = Dialog {
             call: TestPhoneCall {
@@ -653,7 +656,7 @@ impl SipUserAgent {
                 dialog.remote = message.header("To").to_owned();
                 dialog.extra_headers.clear();
                 dialog.target = sip_parsing::uri(message.header("Contact")).to_owned();
-                if self.is_behind_proxy && dialog.call.state == TestCallState::Calling {
+                if self.has_strict_dialogs && dialog.call.state == TestCallState::Calling {
                     dialog.routes = message.record_routes().into_iter().rev().collect();
                 }
                 if dialog.routes.is_empty() {
