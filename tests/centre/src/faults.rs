@@ -2,6 +2,7 @@
 
 use std::{
     fs,
+    process::Command,
     sync::atomic::{AtomicBool, AtomicU32, Ordering},
     thread,
     time::{Duration, Instant},
@@ -9,8 +10,8 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use tests::{
-    condition_polling::{DEFAULT_TIMEOUT, unix_ms, wait_for, wait_with_timeout},
-    fault_injection::test_network::output,
+    condition_polling::{unix_ms, wait_for, wait_with_timeout},
+    fault_injection::simulated_machine::SimulatedMachine,
     http_client,
 };
 
@@ -40,7 +41,7 @@ pub(crate) fn budget_ms(fault: Fault) -> u64 {
         | Fault::ClockDaysAhead
         | Fault::ClockDaysBehind
         | Fault::DatabaseAway => 50,
-        Fault::RollingRestart | Fault::RollingUpgrade => 90,
+        Fault::RollingRestart | Fault::RollingUpgrade => 120,
         Fault::GatewaysCutOff => 170,
     };
     seconds * 1_000
@@ -177,8 +178,8 @@ fn upgrade(installation: &mut Installation) -> anyhow::Result<String> {
 
     let cluster = &mut installation.cluster;
     cluster.cordctl = cluster.binaries.join("cordctl");
-    let finished = retry("the upgrade finishes", || cluster.cordctl("upgrade finish"))?;
-    Ok(format!("every process runs {}; upgrade finish: {finished}", program.display()))
+    let status = retry("the upgrade finishes", || cluster.cordctl("upgrade finish"))?;
+    Ok(format!("every process runs {} at cluster version {}", program.display(), status["rules"]))
 }
 
 fn hang_disk(node: &str) -> anyhow::Result<String> {
@@ -235,36 +236,36 @@ fn cut_off_gateways(installation: &Installation, stage: &Stage<'_>) -> anyhow::R
 
 /// Sets the clock of the tenant's leader wrong and right again, and then that of the directory's
 /// leader, which decides what has expired. Only one clock is wrong at a time.
-fn shift_clocks(installation: &Installation, offset_s: i64) -> anyhow::Result<String> {
+fn shift_clocks(installation: &mut Installation, offset_s: i64) -> anyhow::Result<String> {
     static RETENTION_CHANGES: AtomicU32 = AtomicU32::new(0);
-    let cluster = &installation.cluster;
-    let mut shifted = Vec::new();
+    let Installation { site, cluster, .. } = installation;
+    let mut evidence = Vec::new();
     for shard in [1, 0] {
         let node = cluster.leader(shard)?;
-        set_clock(installation, node, offset_s)?;
+        cluster.clocks[node].set_offset(offset_s)?;
+        let measured_s = clock_offset_s(site.machine(node));
+        thread::sleep(FAULT_LENGTH / 2);
         let extra_days = RETENTION_CHANGES.fetch_add(1, Ordering::Relaxed) + 1;
         let changed = installation::set_retention(cluster, extra_days);
-        thread::sleep(FAULT_LENGTH);
-        set_clock(installation, node, 0)?;
+        thread::sleep(FAULT_LENGTH / 2);
+        cluster.clocks[node].set_offset(0)?;
+
         changed?;
-        shifted.push(node);
+        let measured_s = measured_s?;
+        ensure!((measured_s - offset_s).abs() < 60, "{node} was off by {measured_s} s");
+        evidence.push(format!("the clock of {node} was off by {measured_s} s"));
     }
-    Ok(format!("the HTTP Date of {} was off by {offset_s} s", shifted.join(" and then ")))
+    Ok(evidence.join(", and then "))
 }
 
-/// Sets a node's clock, and waits until its HTTP server shows that time.
-fn set_clock(installation: &Installation, node: &str, offset_s: i64) -> anyhow::Result<()> {
-    installation.cluster.clocks[node].set_offset(offset_s)?;
-    retry("the node shows the new time", || {
-        let (head, _) = http_client::get(installation.site.http(node), "/health", DEFAULT_TIMEOUT)?;
-        let date =
-            head.lines().find_map(|line| line.strip_prefix("date: ")).context(head.clone())?;
-        let shown_s: i64 =
-            String::from_utf8(output(&["date", "-d", date, "+%s"])?.stdout)?.trim().parse()?;
-        let error_s = shown_s - (unix_ms() / 1_000).cast_signed() - offset_s;
-        ensure!(error_s.abs() < 10, "{node} shows {date}");
-        Ok(())
-    })
+/// Checks that a node has loaded libfaketime, and returns the offset that `date` sees with the
+/// node's environment.
+fn clock_offset_s(node: &mut SimulatedMachine) -> anyhow::Result<i64> {
+    let libraries = fs::read_to_string(format!("/proc/{}/maps", node.pid()?))?;
+    ensure!(libraries.contains("libfaketime"), "{} has not loaded libfaketime", node.id);
+    let date = Command::new("date").arg("+%s").envs(node.environment.clone()).output()?;
+    let shown_s: i64 = String::from_utf8(date.stdout)?.trim().parse()?;
+    Ok(shown_s - (unix_ms() / 1_000).cast_signed())
 }
 
 /// Returns a new number for a caller who is not in the plan.

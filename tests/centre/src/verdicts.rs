@@ -16,7 +16,7 @@ use crate::ledger::Entry;
 /// A rule checks each case that it applies to.
 type Rule = fn(&Timeline<'_>, &mut Verdict);
 
-const RULES: [(&str, Rule); 17] = [
+const RULES: [(&str, Rule); 18] = [
     ("the day ran as planned", operations::day_ran_as_planned),
     ("callers are answered within 5 s", calls::callers_are_answered),
     ("no call is lost", calls::no_call_is_lost),
@@ -33,6 +33,7 @@ const RULES: [(&str, Rule); 17] = [
     ("conversations are recorded", history::conversations_are_recorded),
     ("a hung disk stops routing for at most 5 s", operations::routing_survives_a_hung_disk),
     ("refused callers raise an alert in 2 minutes", operations::refusals_raise_an_alert),
+    ("a healthy cluster pages nobody", operations::alerts_have_a_cause),
     ("a healthy cluster holds no election", operations::elections_have_a_cause),
 ];
 const VIOLATIONS_PRINTED_MAX: usize = 8;

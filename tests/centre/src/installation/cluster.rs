@@ -8,12 +8,10 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
-use mtls::AccessRole;
+use mtls::{AccessRole, certificate_authority::CertificateAuthority};
 use serde_json::Value;
 use tests::{
-    fault_injection::{simulated_machine::GRPC_PORT, test_ca::TestCertificateAuthority},
-    http_client,
-    processes::fake_clock::FakeClock,
+    fault_injection::simulated_machine::GRPC_PORT, http_client, processes::fake_clock::FakeClock,
     servers::s3_server::BUCKET,
 };
 
@@ -51,7 +49,7 @@ impl Cluster {
             .output()?;
         ensure!(key.status.success(), "{}", String::from_utf8_lossy(&key.stderr));
 
-        let ca = TestCertificateAuthority::in_folder(format!("{SCRATCH}/mtls").into())?;
+        let ca = CertificateAuthority::create(format!("{SCRATCH}/mtls").as_ref(), "cordboard")?;
         let store = services.s3.environment().into_iter();
         let store: Vec<_> = store
             .map(|(name, value)| (name.to_owned(), value.replace("127.0.0.1", SERVICES_HOST)))
@@ -62,7 +60,7 @@ impl Cluster {
             let machine = site.machine(id);
             machine.binary = first.join("cordboard");
             machine.arguments = flags.split_whitespace().map(str::to_owned).collect();
-            machine.arguments.extend(ca.arguments(id, role)?);
+            machine.arguments.extend(certificate_flags(&ca, id, role)?);
             if NODES.contains(&id) {
                 mount_disk(id)?;
                 let clock = FakeClock::new(format!("{SCRATCH}/{id}.clock").into())?;
@@ -75,7 +73,7 @@ impl Cluster {
         }
 
         let mut admin_flags = vec!["--endpoint".to_owned(), endpoints(site)];
-        admin_flags.extend(ca.arguments("olga", AccessRole::Admin)?);
+        admin_flags.extend(certificate_flags(&ca, "olga", AccessRole::Admin)?);
         let cluster = Self { binaries, cordctl: first.join("cordctl"), clocks, admin_flags };
         cluster.wait_until_healthy(site)?;
         Ok(cluster)
@@ -125,6 +123,17 @@ impl Cluster {
 /// Returns the mount point of a node's own file system.
 pub(crate) fn disk(node: &str) -> String {
     format!("{SCRATCH}/disks/{node}")
+}
+
+fn certificate_flags(
+    ca: &CertificateAuthority,
+    name: &str,
+    role: AccessRole,
+) -> anyhow::Result<[String; 3]> {
+    // A certificate that expires soon would raise a critical alert.
+    let files = ca.issue(name, role, 365)?;
+    let flags = [("ca", files.ca), ("certificate", files.certificate), ("key", files.key)];
+    Ok(flags.map(|(name, file)| format!("--cluster-{name}={}", file.display())))
 }
 
 fn mount_disk(node: &str) -> anyhow::Result<()> {
@@ -191,7 +200,12 @@ fn command_line(site: &Site, services: &Services, id: &str) -> (AccessRole, Stri
         _ => {
             let urls =
                 GATEWAYS.map(|id| format!("ws://{id}.centre.test:{WEBSOCKET_PORT}")).join(",");
-            (AccessRole::Desk, format!("desk {client} --web {ip}:{WEB_PORT} --sip-ws-urls {urls}"))
+            // All chat visitors come from one address.
+            let flags = format!(
+                "desk {client} --web {ip}:{WEB_PORT} --sip-ws-urls {urls} \
+                 --chat-visitors-per-address 1000"
+            );
+            (AccessRole::Desk, flags)
         }
     }
 }

@@ -82,6 +82,21 @@ pub(super) fn refusals_raise_an_alert(day: &Timeline<'_>, verdict: &mut Verdict)
     }
 }
 
+/// Without this rule, an alert that always fires could pass for the alert about refused callers.
+pub(super) fn alerts_have_a_cause(day: &Timeline<'_>, verdict: &mut Verdict) {
+    let is_explained = |at_ms| {
+        day.faults.iter().any(|(_, time)| (time.start..time.end + ALERT_MS_MAX).contains(&at_ms))
+    };
+    let unexplained = day.entries.iter().filter_map(|entry| match &entry.event {
+        Event::Alert { name, severity } if severity == "critical" && !is_explained(entry.at_ms) => {
+            Some(format!("{name} {}", day.when(entry.at_ms)))
+        }
+        _ => None,
+    });
+    let unexplained: Vec<_> = unexplained.collect();
+    verdict.check(unexplained.is_empty(), || unexplained.join(", "));
+}
+
 pub(super) fn elections_have_a_cause(day: &Timeline<'_>, verdict: &mut Verdict) {
     let is_explained = |at_ms: u64| {
         let mut node_faults = day.faults.iter().filter(|(fault, _)| affects_nodes(*fault));

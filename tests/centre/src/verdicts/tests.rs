@@ -268,6 +268,12 @@ fn late_or_minor_alert_fails() {
 }
 
 #[test]
+fn critical_alert_needs_a_fault() {
+    let alert = json!({ "name": "A", "severity": "critical" });
+    expect(|day| day.add(30_000, "operator", "alert", alert), &["pages nobody"]);
+}
+
+#[test]
 fn election_needs_a_fault_of_a_node() {
     let election_during = |fault| {
         move |day: &mut Day| {
