@@ -31,11 +31,13 @@ const CUT_OFF_MAX: Duration = Duration::from_secs(135);
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// The SBC takes the gateways in turn, so each gets some of the callers who wait during a fault.
 const WAITING_CALLERS: usize = 4;
+/// They outlast a SIP transaction, because a call that has failed to move is ended only after that.
+const WAIT_MS_MIN: u64 = 40_000;
 
 /// Returns the part of the day that is reserved for a fault and its repair.
 pub(crate) fn budget_ms(fault: Fault) -> u64 {
     let seconds = match fault {
-        Fault::GatewayDrain | Fault::GatewaySigterm | Fault::GatewaySigkill | Fault::DiskHang => 35,
+        Fault::GatewayDrain | Fault::GatewaySigterm | Fault::GatewaySigkill | Fault::DiskHang => 45,
         Fault::ClockHoursAhead
         | Fault::ClockHoursBehind
         | Fault::ClockDaysAhead
@@ -57,12 +59,13 @@ pub(crate) fn play(
     let began_ms = unix_ms();
     let is_repaired = AtomicBool::new(false);
     let is_done = || is_repaired.load(Ordering::Relaxed) || stage.is_over();
+    let has_waited = || is_done() && unix_ms() > began_ms + WAIT_MS_MIN;
 
     thread::scope(|scope| {
         let waiting = [(); WAITING_CALLERS].map(|()| extra_number());
         for number in waiting.clone() {
             scope.spawn(move || {
-                ledger.write_failure(&number, people::wait_in_queue(stage, &number, is_done));
+                ledger.write_failure(&number, people::wait_in_queue(stage, &number, has_waited));
             });
         }
         // A caller writes down the menu when it has ended. One who is refused is for the verdicts.

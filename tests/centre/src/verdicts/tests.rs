@@ -191,6 +191,15 @@ fn stall_of_the_test_machine_excuses_only_its_own_length() {
 }
 
 #[test]
+fn noise_in_place_of_a_voice_is_a_gap() {
+    let garble = |day: &mut Day| {
+        day.last("heard", "emil+1")["until_ms"] = json!(24_000);
+        day.hear("emil", "emil+1", &json!("other"), 24_020, 30_000);
+    };
+    expect(garble, &["gaps"]);
+}
+
+#[test]
 fn one_way_audio_fails() {
     expect(|day| day.last("heard", "emil+1")["sound"] = json!("other"), &["each other"]);
 }

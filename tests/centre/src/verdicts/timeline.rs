@@ -166,9 +166,9 @@ fn legs(entries: &[Entry]) -> Vec<Leg<'_>> {
         match event {
             Event::Connected { .. } => leg.connected_ms = Some(*at_ms),
             Event::Pressed { .. } => leg.pressed_ms = leg.pressed_ms.or(Some(*at_ms)),
-            // A phone that conceals a loss makes a short noise, which is a part of the gap.
+            // A short noise conceals a loss, and any noise in a conversation is a part of a gap.
             Event::Heard { sound: Sound::Other, since_ms, until_ms, .. }
-                if until_ms - since_ms < NOISE_MS => {}
+                if until_ms - since_ms < NOISE_MS || leg.voices().next().is_some() => {}
             Event::Heard { sound, since_ms, until_ms, .. } => {
                 leg.heard.push((sound, *since_ms..*until_ms))
             }
