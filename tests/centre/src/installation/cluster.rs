@@ -73,6 +73,8 @@ impl Cluster {
         }
 
         let mut admin_flags = vec!["--endpoint".to_owned(), endpoints(site)];
+        // The default is too short for a development build on a busy machine.
+        admin_flags.push("--timeout=30".to_owned());
         admin_flags.extend(certificate_flags(&ca, "olga", AccessRole::Admin)?);
         let cluster = Self { binaries, cordctl: first.join("cordctl"), clocks, admin_flags };
         cluster.wait_until_healthy(site)?;

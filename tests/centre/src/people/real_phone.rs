@@ -114,6 +114,11 @@ fn end(current: &mut Option<Call>, reason: EndReason, write: impl Fn(Event)) {
 
 impl Call {
     fn listen(&mut self, stage: &Stage<'_>, samples: &[i16], until_ms: u64, write: impl Fn(Event)) {
+        // What the phone plays before the connection is its own ringtone.
+        if self.last_sound_ms.is_none() {
+            return;
+        }
+
         let packets = samples.chunks_exact(PACKET_SAMPLES);
         for (packets_left, packet) in (0..packets.len() as u64).rev().zip(packets) {
             let Some(sound) = stage.voices.recognise(packet) else { continue };
