@@ -22,7 +22,9 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use sip::{DialogPeer, DidAndAuthLookup as _, OutboundRegistrationParams, Transport, TransportFlow};
+use sip::{
+    DialogPeer, DidAndAuthLookup as _, OutboundRegistrationParams, Transport, TransportFlow,
+};
 
 use crate::{
     cluster_config::ClusterConfigView,

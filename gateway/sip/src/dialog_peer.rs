@@ -175,17 +175,18 @@ mod tests {
     fn flows(hop: &str, is_trunk: bool, resolved: &[&str], hosts: &[(Transport, &str)]) -> String {
         let flow = |transport, address: &str| TransportFlow {
             transport,
-            remote: address.parse().unwrap(),
+            remote: address.parse().expect("the address is valid"),
             connection: 0,
         };
-        let uri = Uri::parse(hop.as_bytes()).unwrap();
+        let uri = Uri::parse(hop.as_bytes()).expect("the URI is valid");
         let origin = flow(Transport::Tls, "198.51.100.7:40000");
         let trunk = is_trunk.then(|| "carrier".into());
         let Some(peer) = DialogPeer::new(uri, hop.ends_with(";lr"), origin, trunk) else {
             return "none".into();
         };
 
-        let resolved: Vec<_> = resolved.iter().map(|it| it.parse().unwrap()).collect();
+        let resolved: Vec<_> =
+            resolved.iter().map(|it| it.parse().expect("the address is valid")).collect();
         let hosts: Vec<_> = hosts.iter().map(|(transport, it)| flow(*transport, it)).collect();
         let text = |it: TransportFlow| format!("{} {}", it.transport.via_name(), it.remote);
         peer.flows(&resolved, &hosts).into_iter().map(text).collect::<Vec<_>>().join(", ")

@@ -1390,6 +1390,7 @@ export interface Command {
   report_machine_detection?: ReportMachineDetection;
   report_gateway_overload?: ReportGatewayOverload;
   report_gateway_crash?: ReportGatewayCrash;
+  return_call?: ReturnCall;
 }
 
 export interface CommandCompleted {
@@ -2270,12 +2271,14 @@ export interface DrainGateway {
   incarnation: number;
   undo: boolean;
   by: string;
+  force: boolean;
 }
 
 export interface DrainGatewayRequest {
   id: string;
   undo: boolean;
   by: string;
+  force: boolean;
 }
 
 export interface DtmfCount {
@@ -2749,6 +2752,7 @@ export interface GatewayInfo {
   draining: boolean;
   overloaded: boolean;
   spool_bytes?: number;
+  calls_kept: number;
 }
 
 export interface GatewayList {
@@ -3026,6 +3030,7 @@ export interface HistoryExportStatus {
   refused_workers: number;
   rewinds: DatabaseRewind[];
   suspensions: DatabaseSuspension[];
+  buffer_left_ms?: number;
 }
 
 export interface HistoryInterval {
@@ -4562,6 +4567,12 @@ export interface RetryRule {
   attempts_max: number;
 }
 
+export interface ReturnCall {
+  call: number | string;
+  leg: number;
+  tenure: number;
+}
+
 export interface RevealedDigit {
   reference: string;
   digit: string;
@@ -5383,6 +5394,7 @@ export interface Status {
   quarantined_tenants: QuarantinedTenant[];
   dependencies: DependencyStatus[];
   time_zone: string;
+  faults: string[];
 }
 
 export interface StatusFrame {

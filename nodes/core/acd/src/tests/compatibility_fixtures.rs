@@ -153,6 +153,11 @@ fn version_14_is_restored_and_replayed() {
 }
 
 #[test]
+fn version_15_is_restored_and_replayed() {
+    replay(15);
+}
+
+#[test]
 fn current_version_is_restored_and_replayed() {
     if std::env::var_os("WRITE_FIXTURES").is_some() {
         write(crate::LATEST_VERSION);

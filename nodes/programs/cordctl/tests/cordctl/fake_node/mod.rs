@@ -127,6 +127,7 @@ impl Admin for FakeNode {
             quarantined_tenants: Vec::new(),
             dependencies: Vec::new(),
             time_zone: "Asia/Tokyo".to_owned(),
+            faults: Vec::new(),
         }))
     }
     async fn list_nodes(&self, _: Request<ListNodesRequest>) -> RpcResult<NodeList> {
