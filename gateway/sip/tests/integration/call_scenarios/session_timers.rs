@@ -178,14 +178,16 @@ fn dialog_outlives_its_connection() {
     harness.endpoint.flow_failed(harness.now, carrier);
     harness.drain();
     assert_eq!(harness.expect_sent_with_flow("BYE "), (new_connection, bye.clone()));
-    // The new connection fails too, so the BYE is retried every two seconds.
-    for _ in 0..2 {
-        harness.endpoint.flow_failed(harness.now, new_connection);
+    // The new connection fails too, so the BYE is retried every two seconds, at each address in turn.
+    let origin = tcp("203.0.113.5:45409", 0);
+    let mut failed = new_connection;
+    for next in [new_connection, origin, new_connection] {
+        harness.endpoint.flow_failed(harness.now, std::mem::replace(&mut failed, next));
         harness.drain();
         harness.expect_nothing_sent();
         harness.advance(2_000);
         let (flow, next_request) = harness.expect_sent_with_flow("BYE ");
-        assert_eq!((flow, field(&next_request, "Reason")), (new_connection, field(&bye, "Reason")));
+        assert_eq!((flow, field(&next_request, "Reason")), (next, field(&bye, "Reason")));
     }
 }
 

@@ -217,6 +217,7 @@ fn srtp_policy_applies_to_reoffers_and_after_failover() {
     successor.drain();
     let next_invite = successor.expect_sent("INVITE ");
     assert!(has_keys(&next_invite));
+    assert!(matches!(successor.next_effect(), EndpointEffect::ExpectServer { .. }));
     // SRTP is still required after the failover, so a plain RTP answer ends the call.
     successor.receive(&response(&next_invite, "200 OK", "", OFFER));
     successor.expect_sent("ACK ");

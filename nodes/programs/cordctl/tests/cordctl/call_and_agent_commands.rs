@@ -220,12 +220,10 @@ fn gateway_drain_waits_until_empty_or_the_deadline() {
     let unfinished = cluster.run("gateway drain g2 --deadline 1s");
     assert_eq!(unfinished.status.code(), Some(1));
     let message = stderr(&unfinished);
-    assert_eq!(
-        message.lines().count(),
-        2,
-        "unchanged drain progress is not printed again: {message}"
-    );
-    assert!(message.lines().all(|line| line.contains("2 calls left")), "{message}");
+    let lines: Vec<_> = message.lines().collect();
+    let [first, forced, last] = lines[..] else { panic!("progress is printed once: {message}") };
+    assert!([first, last].iter().all(|line| line.contains("2 calls left")), "{message}");
+    assert!(forced.ends_with("forcing the calls to fail over"), "{message}");
     assert_eq!(cluster.run("gateway drain g3").status.code(), Some(4));
 }
 

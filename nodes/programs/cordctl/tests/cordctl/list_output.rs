@@ -8,9 +8,12 @@ use super::{FakeNode, start_cluster, start_cluster_with, stderr, stdout};
 
 /// The exact JSON field names of each list, which scripts depend on. New fields must be added here.
 const STABLE_JSON_FIELDS: [(&str, &str); 9] = [
-    ("node list", "id grpc up leads replicas version uptime_ms place zone slow"),
+    (
+        "node list",
+        "id grpc up leads replicas version uptime_ms place zone disk_stalled_ms clock_error_ms slow",
+    ),
     ("shard list", "id role leader replicas term committed applied config_version"),
-    ("gateway list", "id sip up legs since_ms calls draining overloaded spool_bytes"),
+    ("gateway list", "id sip up legs since_ms calls draining overloaded spool_bytes calls_kept"),
     (
         "queue list",
         "tenant name title strategy calls_waiting calls_ringing calls_reserved calls_in_line calls_talking agents_ready \
