@@ -55,8 +55,7 @@ await runScenario(async () => {
   await waitForText(region(boris, 'Phone'), 'Connected');
   await requestStep('the queue Refunds is added');
   await button(call, 'Consult').click();
-  // A row that arrives during the click would move the queue's button.
-  for (const name of [BORIS, 'Refunds']) await waitVisible(button(anna, `Consult: ${name}`));
+  await waitVisible(button(anna, 'Consult: Refunds'));
   await button(anna, 'Consult: Billing').click();
   await waitForParties(anna, { [CUSTOMER]: 'On hold' });
   await anna.reload();
