@@ -5,6 +5,9 @@ use std::{fs, path::PathBuf};
 
 use anyhow::ensure;
 
+use super::dev_cluster::DevCluster;
+use crate::condition_polling::wait_for;
+
 const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1";
 
 /// A fake wall clock for processes under test. Its offset from real time is stored in a file, which
@@ -35,5 +38,13 @@ impl FakeClock {
     /// Sets the offset from the real time in seconds.
     pub fn set_offset(&self, seconds: i64) -> anyhow::Result<()> {
         Ok(fs::write(&self.0, format!("{seconds:+}\n"))?)
+    }
+
+    /// Sets the offset for a cluster of one node, which follows a jump only when it restarts.
+    pub fn move_single_node(&self, cluster: &mut DevCluster, seconds: i64) -> anyhow::Result<()> {
+        cluster.terminate("n1")?;
+        self.set_offset(seconds)?;
+        cluster.restart("n1")?;
+        wait_for("the node is ready", || cluster.is_ready("n1").ok()?.then_some(()))
     }
 }

@@ -126,7 +126,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     history::print_plain_lists(&cli)?;
     planning::upload_planning_files(&mut cli)?;
     cluster::manage_cluster(&cli)?;
-    history::resend_report(&cli, &clock)?;
+    history::resend_report(&mut cli, &clock)?;
     cli.wait("database resume", json!({ "resumed": [] }))?;
     let postgres = history_db::testing::TestDatabase::postgres();
     cli.wait(&format!("database copy --to {}", postgres.url()), json!({}))?;

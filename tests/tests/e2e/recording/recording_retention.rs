@@ -32,7 +32,7 @@ fn recordings_are_deleted_only_when_nothing_keeps_them() -> anyhow::Result<()> {
     let clock = FakeClock::new(folder.path().join("clock"))?;
     let environment = clock.environment().to_vec();
     let options = DevClusterOptions { environment, ..DevClusterOptions::one_node("") };
-    let it = CallFixture::start_with_options(Arc::new(ReservedPortRange::reserve()?), options)?;
+    let mut it = CallFixture::start_with_options(Arc::new(ReservedPortRange::reserve()?), options)?;
     let cluster = &it.cluster;
     let config = CONFIG.replace("PORT", &it.boris.port().to_string());
     wait_for("the worker can store recordings", || cluster.apply(&config).ok())?;
@@ -49,14 +49,15 @@ fn recordings_are_deleted_only_when_nothing_keeps_them() -> anyhow::Result<()> {
     run_hold_commands_of_the_manual(cluster, &support)?;
 
     // The expiry in `sales` shows that a round of retention has run with the new configuration.
-    clock.set_offset(8 * DAY_SECONDS)?;
+    let cluster = &mut it.cluster;
+    clock.move_single_node(cluster, 8 * DAY_SECONDS)?;
     shorten_retention(cluster)?;
     wait_for_audit(cluster, "Recordings.Expire", &sales)?;
     ensure!(recording_ids(cluster)? == [support.as_str(), called_back.as_str()]);
     ensure!(!cluster.cordctl(&["recording", "delete", &support])?.status.success());
 
     // Any change of the periods starts a round, which would otherwise wait for an hour.
-    clock.set_offset(16 * DAY_SECONDS)?;
+    clock.move_single_node(cluster, 16 * DAY_SECONDS)?;
     cluster.apply("{ kind: Queue, name: other, recording_retention_days: 9 }")?;
     wait_for_audit(cluster, "Recordings.Erase", &called_back)?;
     wait_for_audit(cluster, "Recordings.Expire", &support)?;

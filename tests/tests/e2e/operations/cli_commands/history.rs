@@ -173,8 +173,8 @@ pub(super) fn print_plain_lists(cli: &Cli) -> anyhow::Result<()> {
 }
 
 /// Moves the cluster's clock a day ahead, so that the daily report is due.
-pub(super) fn resend_report(cli: &Cli, clock: &FakeClock) -> anyhow::Result<()> {
-    clock.set_offset(24 * 3_600)?;
+pub(super) fn resend_report(cli: &mut Cli, clock: &FakeClock) -> anyhow::Result<()> {
+    clock.move_single_node(&mut cli.cluster, 24 * 3_600)?;
     cli.wait("report list", json!([{ "report": "daily", "state": "refused" }]))?;
     cli.expect("report resend daily", json!([{ "to": "gone@example.com" }])).map(drop)
 }
