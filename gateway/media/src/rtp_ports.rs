@@ -15,6 +15,13 @@ use crate::media_interface::MediaLegId;
 /// processes.
 const BIND_ATTEMPTS_MAX: usize = 1_024;
 
+/// The unprivileged ports to which browsers send nothing, so that a WebRTC leg would never connect.
+/// See <https://fetch.spec.whatwg.org/#port-blocking>.
+const BLOCKED_BY_BROWSERS: [u16; 19] = [
+    1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669,
+    6679, 6697, 10080,
+];
+
 const EMFILE: i32 = 24;
 const ENFILE: i32 = 23;
 
@@ -50,8 +57,8 @@ impl RtpPortPool {
         range: RangeInclusive<u16>,
         receive_buffer_bytes: usize,
     ) -> RtpPortPool {
-        let (mut even, odd): (VecDeque<u16>, _) =
-            range.filter(|port| *port != 0).partition(|port| port.is_multiple_of(2));
+        let usable = range.filter(|port| *port != 0 && !BLOCKED_BY_BROWSERS.contains(port));
+        let (mut even, odd): (VecDeque<u16>, _) = usable.partition(|port| port.is_multiple_of(2));
         // Carriers may still be sending to the ports of the previous process, so a restarted gateway
         // must not begin with the same ports.
         let random = getrandom::u32().unwrap_or_default() as usize;
@@ -206,6 +213,19 @@ const RESERVED_FILE_DESCRIPTORS: usize = 256;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ports_that_browsers_block_are_never_used() {
+        let free_ports = |range| {
+            let pool = RtpPortPool::new(IpAddr::from([127, 0, 0, 1]), range, 0);
+            let table = pool.table();
+            let mut ports: Vec<u16> = table.even.iter().chain(&table.odd).copied().collect();
+            ports.sort_unstable();
+            ports
+        };
+        assert_eq!(free_ports(10_078..=10_082), [10_078, 10_079, 10_081, 10_082]);
+        assert_eq!(free_ports(6_664..=6_670), [6_664, 6_670]);
+    }
 
     #[test]
     fn overlap_with_ephemeral_ports_warns_unless_reserved() {
