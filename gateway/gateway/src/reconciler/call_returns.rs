@@ -9,7 +9,7 @@ use media::MediaLegId;
 use proto::v1::{ReturnCall, command::Kind};
 use sip::{LegId, TransportFlow};
 
-use super::LegReconciler;
+use super::{LegReconciler, sip_events};
 use crate::shard_messages::CommandUrgency;
 
 /// How long a party may take to accept the re-INVITE before its call is returned. The previous
@@ -44,7 +44,7 @@ impl LegReconciler {
     pub(super) fn return_unless_reached(&mut self, now_ms: u64, id: LegId) {
         // A registered phone is reached through the gateway that it registered at, whichever
         // gateway has the call, so a return would not help it.
-        let key = MediaLegId { call: id.call, leg: id.leg };
+        let key = sip_events::key(id);
         if let Some(leg) = self.legs.get(&key).filter(|leg| !leg.is_agent_phone) {
             self.returns.deadlines.push_back((now_ms + RETURN_AFTER_MS, key, leg.generation));
             self.endpoint.allow_return(id);

@@ -3,19 +3,17 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use media::MediaLegId;
 use sip::LegId;
 
-use super::{LegReconciler, desired_leg_state::CALLER_LEG};
+use super::{LegReconciler, desired_leg_state::CALLER_LEG, sip_events::key};
 use crate::{trunk_config::TrunkConfig, trunks::lock_trunks};
 
 impl LegReconciler {
     /// Applies the trunk of a leg that was just adopted. The call occupies one of the trunk's
     /// channels, even if that exceeds the limit.
     pub(super) fn adopt_trunk(&mut self, now_ms: u64, id: LegId) {
-        let key = MediaLegId { call: id.call, leg: id.leg };
         let Some(trunk) = self.trunk_of_adopted_leg(id) else { return };
-        if let Some(leg) = self.legs.get_mut(&key) {
+        if let Some(leg) = self.legs.get_mut(&key(id)) {
             leg.trunk_slot = lock_trunks(&self.config.trunks).force_slot(&trunk.name);
             leg.dtmf_mode = trunk.dtmf_mode;
         }
@@ -27,7 +25,7 @@ impl LegReconciler {
         if let Some(trunk) = self.endpoint.trunk(id).cloned() {
             self.supply_trunk_hosts(now_ms, id, &trunk);
         }
-        self.request_phone_routes(MediaLegId { call: id.call, leg: id.leg });
+        self.request_phone_routes(key(id));
     }
 
     /// Sets the names that the certificate of a dialog's server may have.
@@ -56,7 +54,7 @@ impl LegReconciler {
         if let Some(name) = self.endpoint.trunk(id) {
             return trunks.trunk(name);
         }
-        if self.legs.get(&MediaLegId { call: id.call, leg: id.leg })?.is_agent_phone {
+        if self.legs.get(&key(id))?.is_agent_phone {
             return None;
         }
 
