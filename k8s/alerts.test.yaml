@@ -20,6 +20,8 @@ tests:
       - { series: 'cordboard_node_raft_log_flush_seconds_total{instance="a"}', values: '0+2x60' }
       - { series: 'cordboard_node_clock_offset_seconds{instance="a"}', values: '-1+0x60' }
       - { series: 'cordboard_node_log_time_ahead_seconds{tenant="1",instance="a"}', values: '3+0x60' }
+      - { series: 'cordboard_node_time_skipped_seconds{instance="a"}', values: '0+0x60' }
+      - { series: 'cordboard_node_directory_time_ahead_seconds{instance="a"}', values: '3+0x60' }
       # One gateway is draining, and another takes the calls.
       - { series: 'cordboard_gateway_calls_rejected_total{cause="unavailable",instance="h"}', values: '0+60x60' }
       - { series: 'cordboard_gateway_calls_offered_total{instance="g"}', values: '0+60x60' }
@@ -64,6 +66,7 @@ tests:
       - { alertname: CordboardDiskSlow, eval_time: 45m }
       - { alertname: CordboardClockWrong, eval_time: 45m }
       - { alertname: CordboardLogTimeAhead, eval_time: 45m }
+      - { alertname: CordboardTimeJumped, eval_time: 45m }
       - { alertname: CordboardRecordsWait, eval_time: 45m }
       - { alertname: CordboardRecordsMissing, eval_time: 45m }
       - { alertname: CordboardAudioMissing, eval_time: 45m }
@@ -98,6 +101,8 @@ tests:
       - { series: 'cordboard_node_raft_log_flush_seconds_total{instance="a"}', values: '0+30x60' }
       - { series: 'cordboard_node_clock_offset_seconds{instance="a"}', values: '-28800+0x60' }
       - { series: 'cordboard_node_log_time_ahead_seconds{tenant="1",instance="a"}', values: '28800-6x60' }
+      - { series: 'cordboard_node_time_skipped_seconds{instance="a"}', values: '28800+0x60' }
+      - { series: 'cordboard_node_directory_time_ahead_seconds{instance="a"}', values: '3+0x60' }
       - { series: 'cordboard_node_records_buffered{instance="a"}', values: '5000+0x60' }
       - { series: 'cordboard_node_tenant_quarantined{tenant_name="acme",instance="a"}', values: '1+0x60' }
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '1+0x240' }
@@ -169,6 +174,10 @@ tests:
         eval_time: 55m
         exp_alerts:
           - { exp_labels: { tenant: "1", severity: critical }, exp_annotations: { summary: "The time of tenant 1 is in the future, so its opening hours and records are wrong", runbook_url: "docs/alerts.md#cordboardlogtimeahead" } }
+      - alertname: CordboardTimeJumped
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "The cluster's time has jumped, and retention waits for an admin: run cordctl status", runbook_url: "docs/alerts.md#cordboardtimejumped" } }
       - alertname: CordboardRecordsWait
         eval_time: 55m
         exp_alerts:

@@ -133,6 +133,13 @@ groups:
         annotations:
           summary: "The time of tenant {{ $labels.tenant }} is in the future, so its opening hours and records are wrong"
           runbook_url: docs/alerts.md#cordboardlogtimeahead
+      - alert: CordboardTimeJumped
+        expr: max by (cordboard_cluster) (cordboard_node_time_skipped_seconds + cordboard_node_directory_time_ahead_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster's time has jumped, and retention waits for an admin: run cordctl status"
+          runbook_url: docs/alerts.md#cordboardtimejumped
       - alert: CordboardRecordsWait
         expr: min_over_time(cordboard_node_records_buffered[5m]) > 1000
         labels: { severity: warning }

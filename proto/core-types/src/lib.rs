@@ -26,6 +26,7 @@ mod retention_policy;
 pub mod sms_recipient_error;
 mod spoken_caller_names;
 mod tenant_name;
+mod time_jump;
 mod transcription_policy;
 
 pub use caller_id_spellings::caller_id_spellings;

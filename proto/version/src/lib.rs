@@ -310,6 +310,9 @@ features! {
     InQueueFlowFailover = 15,
     /// A draining gateway gets a call back if the next gateway cannot reach one of its parties.
     DrainKeepsCalls = 16,
+    /// Retention does not count a jump of log time until an admin confirms it, and an admin can set
+    /// log time back.
+    TimeRepair = 16,
 }
 
 impl Feature {

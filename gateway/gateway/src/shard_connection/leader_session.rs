@@ -102,6 +102,8 @@ pub(super) async fn serve(
         };
         let ended = task.run_session(&endpoint, &mut search).await;
         task.state.in_sync.store(false, Ordering::Relaxed);
+        // The next leader's time can be behind this one's.
+        task.log_clock = LogClock::default();
         task.state.leader.store(None);
         let tenant = task.config.tenant;
         match ended {

@@ -7,11 +7,14 @@ use std::collections::VecDeque;
 
 /// The number of keep-alives that the estimate uses, which covers about five seconds.
 const SAMPLES_MAX: usize = 25;
+/// A shard's time goes back by more than this only when an admin repairs it.
+const STEP_BACK_MS_MAX: u64 = 5_000;
 
 /// The recent differences between a shard's clock and the gateway's monotonic clock.
 #[derive(Debug, Default)]
 pub(super) struct LogClock {
     offsets_ms: VecDeque<i64>,
+    latest_ms: u64,
 }
 
 impl LogClock {
@@ -20,6 +23,10 @@ impl LogClock {
         if log_time_ms == 0 {
             return self.offsets_ms.clear();
         }
+        if self.latest_ms.saturating_sub(log_time_ms) > STEP_BACK_MS_MAX {
+            self.offsets_ms.clear();
+        }
+        self.latest_ms = log_time_ms;
         if self.offsets_ms.len() == SAMPLES_MAX {
             self.offsets_ms.pop_front();
         }
@@ -48,6 +55,8 @@ mod tests {
 
         (0..SAMPLES_MAX).for_each(|_| clock.observe(20_000, 15_000));
         assert_eq!(clock.offset_ms(), Some(-5_000));
+        clock.observe(20_200, 1_200);
+        assert_eq!(clock.offset_ms(), Some(-19_000), "a repair applies at once");
         clock.observe(21_000, 0);
         assert_eq!(clock.offset_ms(), None);
     }

@@ -64,6 +64,13 @@ pub(crate) fn update_recordings(cx: &mut Context<impl HasMonitoring>) {
     cx.recording_worklist = keys;
 }
 
+/// Ends all recordings, although their calls continue.
+pub(crate) fn end_all_recordings(cx: &mut Context) {
+    for key in cx.calls.keys() {
+        end_call_recording(cx, key, false);
+    }
+}
+
 /// Ends the recording of a call that ends. Returns the CDR's `recording_missed_reason`.
 pub(crate) fn close_recording(cx: &mut Context, key: CallKey) -> String {
     let Some(state) = cx.calls[key].recording.take() else { return String::new() };

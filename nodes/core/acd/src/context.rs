@@ -37,6 +37,8 @@ pub(crate) struct Context<P: ?Sized = dyn Any> {
     /// The state machine's clock, which is the latest leader timestamp in any applied Raft log
     /// entry.
     pub(crate) now: Timestamp,
+    /// The skipped time, which the retention of voicemails does not count.
+    pub(crate) time_jump: core_types::v1::TimeJump,
     pub(crate) config_version: u64,
     /// The tenant's active configuration, with one document per queue, agent, DID and so on.
     pub(crate) documents: Arc<Documents>,
@@ -89,6 +91,7 @@ impl<P> Context<P> {
             limits,
             cluster_version: 1,
             now: 0,
+            time_jump: Default::default(),
             config_version: 0,
             documents: Default::default(),
             documents_as_json: Default::default(),

@@ -97,6 +97,7 @@ mod statistics_store;
 pub mod tenant_limits;
 mod tenant_state_machine;
 pub mod tenant_views;
+mod time_shift;
 mod timer_queue;
 mod voicemail;
 mod wait_accuracy;

@@ -31,7 +31,9 @@ pub(crate) use callbacks::{
     check_new_callback, enqueue_new_callback, expire_callback, request_callback, restore_callback,
 };
 pub(crate) use manual_closing::{close_by_code, close_queue, close_schedule};
-pub(crate) use opening_hours::{defer_callbacks, expire_queue, set_queue_timer, update_open_state};
+pub(crate) use opening_hours::{
+    defer_callbacks, expire_queue, reapply_opening_hours, set_queue_timer, update_open_state,
+};
 pub(crate) use queue_announcements::{play_due_announcements, update_caller_audio};
 pub(crate) use routing_actions::{
     RoutingActionContext, execute_action, queue_option, run_overflow_step,

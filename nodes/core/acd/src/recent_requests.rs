@@ -70,7 +70,7 @@ stored! {
         key: fixed64 = 1,
         digest: fixed64 = 2,
         call: fixed64 = 3,
-        at: uint64 = 4,
+        at: uint64 = 4 as time,
     }
 }
 

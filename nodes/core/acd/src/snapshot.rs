@@ -14,6 +14,7 @@ mod index_rebuild;
 mod reply_cache_format;
 mod tenant_reset;
 mod tenant_snapshot_format;
+mod time_repair;
 pub(crate) mod v1_snapshot_upgrade;
 
 use std::ops::Bound;

@@ -49,7 +49,7 @@ pub(crate) trait SnapshotValue<S>: Sized {
 macro_rules! stored {
     (
         in_place $row_type:ident.$inner:ident as $message:ident {$(
-            $(#[$doc:meta])* $field:ident: $($kind:ident)+ $(<$type:ty>)? = $tag:tt,
+            $(#[$doc:meta])* $field:ident: $($kind:ident)+ $(<$type:ty>)? = $tag:tt $(as $time:ident)?,
         )*}
         save($row:ident) {$(
             $extra:ident: $($extra_kind:ident)+ $(<$extra_type:ty>)? = $extra_tag:tt => $save:expr,
@@ -57,7 +57,7 @@ macro_rules! stored {
     ) => {
         message! {
             $message {
-                $($(#[$doc])* $field: $($kind)+ $(<$type>)? = $tag,)*
+                $($(#[$doc])* $field: $($kind)+ $(<$type>)? = $tag $(as $time)?,)*
                 $($extra: $($extra_kind)+ $(<$extra_type>)? = $extra_tag,)*
             }
         }
@@ -80,12 +80,12 @@ macro_rules! stored {
     };
     (
         $row_type:ident as $message:ident {$(
-            $(#[$doc:meta])* $field:ident: $($kind:ident)+ $(<$type:ty>)? = $tag:tt,
+            $(#[$doc:meta])* $field:ident: $($kind:ident)+ $(<$type:ty>)? = $tag:tt $(as $time:ident)?,
         )*}
         save($row:ident) {$(
             $(#[$extra_doc:meta])*
             $extra:ident: $($extra_kind:ident)+ $(<$extra_type:ty>)? $(($oneof:ident) in $tags:tt)?
-            $(= $extra_tag:tt)? => $save:expr,
+            $(= $extra_tag:tt $(as $extra_time:ident)?)? => $save:expr,
         )*}
         restore($saved:ident) {$(
             $computed:ident: $restore:expr,
@@ -93,11 +93,11 @@ macro_rules! stored {
     ) => {
         message! {
             $message {
-                $($(#[$doc])* $field: $($kind)+ $(<$type>)? = $tag,)*
+                $($(#[$doc])* $field: $($kind)+ $(<$type>)? = $tag $(as $time)?,)*
                 $(
                     $(#[$extra_doc])*
                     $extra: $($extra_kind)+ $(<$extra_type>)? $(($oneof) in $tags)?
-                    $(= $extra_tag)?,
+                    $(= $extra_tag $(as $extra_time)?)?,
                 )*
             }
         }
@@ -120,17 +120,19 @@ macro_rules! stored {
 /// Declares protobuf messages. Fields are encoded in tag order, and take one of these forms:
 ///
 /// ```text
-/// since: uint64 = 1,
+/// since: uint64 = 1 as time,
 /// path: optional string = 2,
 /// legs: repeated message<SavedLeg> = 3,
 /// state: oneof(SavedCallState) in "4, 5",
 /// ```
 ///
 /// A `required message` is always written, and has its default value if a snapshot lacks it.
+/// `as time` marks a point in log time, which a repair of that time moves.
 macro_rules! message {
     ($($(#[$message_doc:meta])* $message:ident {$(
         $(#[$doc:meta])*
-        $field:ident: $($kind:ident)+ $(<$type:ty>)? $(($oneof:ident) in $tags:tt)? $(= $tag:tt)?,
+        $field:ident: $($kind:ident)+ $(<$type:ty>)? $(($oneof:ident) in $tags:tt)?
+        $(= $tag:tt $(as $time:ident)?)?,
     )*})*) => {$(
         $(#[$message_doc])*
         #[derive(Clone, PartialEq, prost::Message)]
@@ -139,6 +141,13 @@ macro_rules! message {
             #[prost($($kind),+ $(($oneof), tags = $tags)? $(, tag = $tag)?)]
             pub(crate) $field: rust_type!($($kind)+ $($type)? $($oneof)?),
         )*}
+
+        impl $crate::time_shift::ShiftTimes for $message {
+            fn shift_times(&mut self, shift: $crate::time_shift::TimeShift) {$(
+                $crate::time_shift::ShiftTimes::shift_times(&mut self.$field, shift);
+                $($(shift.$time(&mut self.$field);)?)?
+            )*}
+        }
     )*};
 }
 

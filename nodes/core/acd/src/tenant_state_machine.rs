@@ -76,9 +76,9 @@ impl Tenant {
 
     fn apply_entry(&mut self, entry: CommandEntry) -> CommandReply {
         // A malformed or repeated command must not even advance the clock.
-        let CommandEntry { at, id, acknowledged_below, trace, command } = entry;
+        let CommandEntry { at: leader_time, id, acknowledged_below, trace, command } = entry;
         commands::check(&command, self.cx.cluster_version)?;
-        let at = at.min(TIME_MAX).max(self.cx.now);
+        let at = leader_time.min(TIME_MAX).max(self.cx.now);
         if id.sender == 0 {
             if !commands::allows_anonymous_sender(&command) {
                 return invalid(
@@ -93,6 +93,9 @@ impl Tenant {
 
         // Nobody could answer a call while the shard had no leader, so that time does not count.
         if matches!(command, Command::TakeLead(_)) {
+            if Feature::TimeRepair.is_enabled(self.cx.cluster_version) {
+                self.cx.time_jump = self.cx.time_jump.after_step(self.cx.now, at);
+            }
             self.extend_all_deadlines(at - self.cx.now);
         }
 
@@ -102,20 +105,25 @@ impl Tenant {
         self.fire_timers();
 
         self.cx.calls.swapped_for_control = None;
-        let reply = self.execute(command, trace);
+        let reply = self.execute(command, trace, leader_time);
         if reply.is_err() {
             self.cx.calls.undo_take_control(self.cx.cluster_version);
         }
+        self.finish_command();
+
+        self.cache_reply(id, acknowledged_below, &reply);
+        self.prune_timers();
+        reply
+    }
+
+    /// Does the work that a command has made due, and builds the orders.
+    pub(crate) fn finish_command(&mut self) {
         self.run_follow_up_work();
 
         // Orders are built last, so that a gateway receives only the final state of each leg.
         gateways::hand_over_stable_calls(&mut self.cx);
         call_recording::update_recordings(&mut self.cx);
         leg_orders::emit_orders(&mut self.cx);
-
-        self.cache_reply(id, acknowledged_below, &reply);
-        self.prune_timers();
-        reply
     }
 
     /// Handles the DTMF digits, timers and routing work that a command has made due.

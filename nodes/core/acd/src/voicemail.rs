@@ -159,7 +159,7 @@ pub(crate) fn expire_voicemails(cx: &mut Context<impl HasVoicemail>) {
         store_draft_if_complete(cx, at);
     }
     while let Some((&id, first)) = cx.parts.voicemail().rows().first_key_value()
-        && first.left_at + u64::from(cx.centre.messages_days) * DAY_MS <= now
+        && first.left_at + retention_ms(cx) <= now
         && let Some(voicemail) = cx.parts.voicemail_mut().remove(id)
     {
         let deleted = Voicemail { state: VoicemailState::Deleted, ..voicemail };
@@ -171,9 +171,14 @@ pub(crate) fn expire_voicemails(cx: &mut Context<impl HasVoicemail>) {
 
 /// Sets the timer to the next voicemail expiry, segment timeout or e-mail deadline.
 pub(crate) fn set_voicemail_timer(cx: &mut Context<impl HasVoicemail>) {
-    let retention_ms = u64::from(cx.centre.messages_days) * DAY_MS;
+    let retention_ms = retention_ms(cx);
     let in_flight_max = cx.limits.emails_in_flight_max;
     cx.parts.voicemail_mut().set_timer(retention_ms, in_flight_max, &mut cx.timers);
+}
+
+/// Returns for how long a voicemail is kept. Time that a wrong clock may have skipped does not count.
+fn retention_ms(cx: &Context) -> u64 {
+    u64::from(cx.centre.messages_days) * DAY_MS + cx.time_jump.skipped_ms
 }
 
 impl Voicemail {

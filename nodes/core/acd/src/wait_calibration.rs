@@ -204,7 +204,7 @@ stored! {
     LoadFactor as SavedLoadFactor {
         total: uint64 = 1,
         own: uint64 = 2,
-        computed_at: uint64 = 3,
+        computed_at: uint64 = 3 as time,
     }
 }
 

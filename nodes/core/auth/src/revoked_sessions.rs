@@ -61,7 +61,8 @@ impl RevokedSessions {
             .entry(name.clone())
             .or_insert_with(|| EndedSessions { name: name.clone(), ..EndedSessions::default() });
         self.expiries.remove(&(row.until_ms, name.clone()));
-        row.until_ms = now_ms + SESSION_LIFETIME_MS + CLOCK_SKEW_MS;
+        // After the time was set back, the row must stay until the time has passed its epoch again.
+        row.until_ms = row.until_ms.max(now_ms + SESSION_LIFETIME_MS + CLOCK_SKEW_MS);
         self.expiries.insert((row.until_ms, name));
 
         if session == 0 || session == row.grace_session {

@@ -104,6 +104,7 @@ pub struct RecordStore {
     written: Arc<watch::Sender<Option<u64>>>,
     stopping: Arc<watch::Sender<bool>>,
     buffered: Arc<AtomicU64>,
+    retention_time_ms: Arc<AtomicU64>,
     thread: Arc<Mutex<Option<thread::JoinHandle<()>>>>,
 }
 
@@ -134,6 +135,7 @@ impl RecordStore {
             written: Arc::new(watch::Sender::new(Some(0))),
             stopping: Arc::new(watch::Sender::new(false)),
             buffered: Arc::default(),
+            retention_time_ms: Arc::default(),
             thread: Arc::default(),
         };
         for &shard in shards {
@@ -145,6 +147,7 @@ impl RecordStore {
             tombstones: records.tombstones.clone(),
             written: Arc::clone(&records.written),
             buffered: Arc::clone(&records.buffered),
+            retention_time_ms: Arc::clone(&records.retention_time_ms),
             on_disk_full,
         };
         let thread = thread::Builder::new().name("records".into()).spawn(move || {
@@ -154,6 +157,12 @@ impl RecordStore {
         })?;
         *records.thread.lock().unwrap_or_else(PoisonError::into_inner) = Some(thread);
         Ok(records)
+    }
+
+    /// Sets the latest time by which statistics may expire, because a record's own time can be wrong.
+    /// None expire before the first call.
+    pub fn set_retention_time(&self, at_ms: u64) {
+        self.retention_time_ms.store(at_ms, Ordering::Relaxed);
     }
 
     /// Loads a shard's in-memory state from the database: which record ranges are missing, and the
@@ -357,6 +366,7 @@ struct RecordWriter {
     tombstones: AppliedTombstones,
     written: Arc<watch::Sender<Option<u64>>>,
     buffered: Arc<AtomicU64>,
+    retention_time_ms: Arc<AtomicU64>,
     on_disk_full: fn(),
 }
 

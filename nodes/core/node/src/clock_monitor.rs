@@ -1,6 +1,6 @@
 //! Compares the node's clock with those of the other nodes, and steers it to the agreed time.
 
-mod clock_agreement;
+pub mod clock_agreement;
 
 use std::time::Duration;
 

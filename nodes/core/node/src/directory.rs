@@ -19,6 +19,7 @@ mod flow_drafts;
 mod gateway_config_view;
 mod history_database;
 mod idempotency_records;
+mod log_time;
 mod login_passwords;
 mod node_registry;
 mod notices_and_wallboards;
@@ -123,6 +124,7 @@ pub struct Directory {
     database_copy: Option<DatabaseCopy>,
     journal: journal::Journal,
     at_ms: u64,
+    time_jump: proto::v1::TimeJump,
 }
 
 /// The values that are chosen when a cluster is bootstrapped.
@@ -155,18 +157,17 @@ impl Directory {
         entry: DirectoryEntry,
         staged: Option<StagedConfigChange>,
     ) -> Result<(), Rejection> {
-        self.at_ms = self.at_ms.max(entry.at_ms);
-        self.revoked_sessions.expire(self.at_ms);
-        self.desk_displays.expire(self.at_ms);
-        self.journal.expire(self.at_ms);
-        self.idempotency.expire(self.at_ms);
+        self.advance_time(entry.at_ms);
         if let Some(first) = self.proposal_results.get(entry.id.as_ref()) {
             return first;
         }
         // Deduplicate entries only once the cluster version shows that every node is upgraded.
         // Earlier releases apply duplicates, so the replicas would otherwise diverge.
         let deduplicates = Feature::NodeRegistry.is_enabled(self.cluster_version);
-        let outcome = self.execute_and_track(entry.kind, staged);
+        let outcome = match entry.kind {
+            Some(directory_entry::Kind::RepairTime(_)) => self.repair_time(entry.at_ms),
+            kind => self.execute_and_track(kind, staged),
+        };
         if deduplicates {
             self.proposal_results.remember(entry.id, &outcome);
         }
@@ -237,6 +238,9 @@ impl Directory {
             Some(Kind::ResumeDatabase(selection)) => self.resume_database(&selection),
             Some(Kind::ChangeRecordingKeys(change)) => self.change_recording_keys(change),
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
+            Some(Kind::ConfirmTime(_)) => self.confirm_time(),
+            // These need the entry's time, so the caller has handled them.
+            Some(Kind::AdvanceClock(_) | Kind::RepairTime(_)) => Ok(()),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),
             None => Err(reject(

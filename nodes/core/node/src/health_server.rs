@@ -151,6 +151,15 @@ async fn scrape(node: &MonitoredNode) -> String {
         size_bytes.set(gauge_value(size));
         free_bytes.set(gauge_value(free));
     }
+
+    let read_times = |it: &Directory| (it.now_ms(), it.skipped_ms(it.now_ms()));
+    if let Some((at_ms, skipped_ms)) = node.queries.read_local_directory(read_times).await {
+        let skipped_ms = tenants.iter().map(|it| it.totals.skipped_ms).fold(skipped_ms, u64::max);
+        let ahead_ms = at_ms.saturating_sub(now_ms());
+        metrics.machine.skipped_seconds.set(gauge_value(skipped_ms / 1_000));
+        metrics.machine.directory_ahead_seconds.set(gauge_value(ahead_ms / 1_000));
+    }
+
     let shards = description.shards;
     // Clear the gauges, so that a tenant that has moved appears only on its current shard.
     metrics.queues.clear();

@@ -37,7 +37,7 @@ pub mod audio_store;
 mod audio_sync;
 pub mod audio_transfer;
 pub mod call_traces;
-mod clock_monitor;
+pub mod clock_monitor;
 mod cluster_bootstrap;
 mod cluster_join;
 pub mod cluster_members;

@@ -18,7 +18,7 @@ pub const DAY_MS: u64 = 24 * 3_600_000;
 pub(crate) const SLEW_DIVISOR: u64 = 10;
 
 /// The largest error that the node's clock corrects gradually, in microseconds.
-pub(crate) const SLEW_US_MAX: u64 = 300_000_000;
+pub const SLEW_US_MAX: u64 = 300_000_000;
 
 /// A difference of up to this many microseconds between two clocks is harmless.
 pub const TOLERANCE_US: u64 = 5_000_000;

@@ -15,9 +15,8 @@ use proto::v1::{NodeClock, NodeDescription};
 
 use crate::monotonic_clock::{TOLERANCE_US, difference_us, now_us, system_us};
 
-/// A flush of the Raft log that takes this long shows a stalled disk. It equals the time after
-/// which a Raft leader yields.
-const DISK_STALL: Duration = Duration::from_secs(2);
+/// A flush of the Raft log that takes this long shows a stalled disk. A Raft leader then yields.
+pub(crate) const DISK_STALL: Duration = Duration::from_secs(2);
 
 /// The state of a node's disk and clock. Clones share it.
 #[derive(Debug, Clone, Default)]

@@ -12,8 +12,8 @@ use crate::{
     cli_error::EXIT_CODES,
     commands::{
         agent_command, alert_command, apply_command, audio_prompt_command, audit_command,
-        backup_command, call_command, campaign_command, config_history_command, contact_command,
-        context_command, conversation_command, database_command, delete_command,
+        backup_command, call_command, campaign_command, clock_command, config_history_command,
+        contact_command, context_command, conversation_command, database_command, delete_command,
         do_not_call_command, doctor_command, evaluation_command, explain_config_field,
         forecast_command, forget_command, gateway_command, get_config_command, import_command,
         ivr_flow_command, legal_hold_command, list_command, man_pages, node_command, queue_command,
@@ -121,6 +121,8 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Upgrade(upgrade_command::UpgradeCommand),
     #[command(subcommand)]
+    Clock(clock_command::ClockCommand),
+    #[command(subcommand)]
     Gateway(gateway_command::GatewayCommand),
     #[command(subcommand)]
     Queue(queue_command::QueueCommand),
@@ -203,6 +205,7 @@ const EXAMPLES: &[&str] = &[
     backup_command::EXAMPLES,
     database_command::EXAMPLES,
     upgrade_command::EXAMPLES,
+    clock_command::EXAMPLES,
     gateway_command::EXAMPLES,
     queue_command::EXAMPLES,
     agent_command::EXAMPLES,

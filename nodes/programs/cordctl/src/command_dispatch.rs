@@ -12,15 +12,16 @@ use crate::{
     cluster_connection::ClusterConnection,
     commands::{
         agent_command, alert_command, apply_command, audio_prompt_command, audit_command,
-        backup_command, call_command, campaign_command, cluster_readiness, config_history_command,
-        contact_command, context_command, conversation_command, database_command, delete_command,
-        do_not_call_command, doctor_command, evaluation_command, explain_config_field,
-        forecast_command, forget_command, gateway_command, get_config_command, import_command,
-        ivr_flow_command, legal_hold_command, list_command, man_pages, node_command, queue_command,
-        recording_command, records_command, report_command, schedule_command, secret_command,
-        shard_command, shell_completion, shift_command, simulate_command, sms_command,
-        stats_command, status_command, tenant_command, token_command, top_dashboard,
-        transcript_command, upgrade_command, voicemail_command, webhook_command,
+        backup_command, call_command, campaign_command, clock_command, cluster_readiness,
+        config_history_command, contact_command, context_command, conversation_command,
+        database_command, delete_command, do_not_call_command, doctor_command, evaluation_command,
+        explain_config_field, forecast_command, forget_command, gateway_command,
+        get_config_command, import_command, ivr_flow_command, legal_hold_command, list_command,
+        man_pages, node_command, queue_command, recording_command, records_command, report_command,
+        schedule_command, secret_command, shard_command, shell_completion, shift_command,
+        simulate_command, sms_command, stats_command, status_command, tenant_command,
+        token_command, top_dashboard, transcript_command, upgrade_command, voicemail_command,
+        webhook_command,
     },
     connection_contexts::apply_context,
     object_name_lookup::add_suggestion,
@@ -107,6 +108,7 @@ fn default_timeout(command: &CliCommand) -> Option<Duration> {
         | CliCommand::Shard(shard_command::ShardCommand::List) => None,
         CliCommand::Node(_)
         | CliCommand::Shard(_)
+        | CliCommand::Clock(_)
         | CliCommand::Tenant(tenant_command::TenantCommand::Move { .. })
         | CliCommand::Upgrade(upgrade_command::UpgradeCommand::Finish { .. }) => {
             Some(CLUSTER_CHANGE_TIMEOUT)
@@ -130,6 +132,7 @@ async fn run(
         CliCommand::Tenant(args) => tenant_command::run(args, &mut cluster()?, output).await,
         CliCommand::Backup(args) => backup_command::run(args, cluster, output).await,
         CliCommand::Database(args) => database_command::run(&args, &mut cluster()?, output).await,
+        CliCommand::Clock(args) => clock_command::run(&args, &mut cluster()?, output).await,
         CliCommand::Upgrade(args) => upgrade_command::run(&args, &mut cluster()?, output).await,
         CliCommand::Gateway(args) => gateway_command::run(args, &mut cluster()?, output).await,
 

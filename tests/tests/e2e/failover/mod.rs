@@ -7,5 +7,6 @@ mod gateway_crash;
 mod gateway_failover;
 mod node_failover;
 mod power_failure;
+mod time_jumps;
 mod trunk_failover;
 mod zone_failure;

@@ -51,6 +51,7 @@ fn recordings_are_deleted_only_when_nothing_keeps_them() -> anyhow::Result<()> {
     // The expiry in `sales` shows that a round of retention has run with the new configuration.
     let cluster = &mut it.cluster;
     clock.move_single_node(cluster, 8 * DAY_SECONDS)?;
+    cluster.query(&["clock", "confirm", "--force"])?;
     shorten_retention(cluster)?;
     wait_for_audit(cluster, "Recordings.Expire", &sales)?;
     ensure!(recording_ids(cluster)? == [support.as_str(), called_back.as_str()]);
@@ -58,6 +59,7 @@ fn recordings_are_deleted_only_when_nothing_keeps_them() -> anyhow::Result<()> {
 
     // Any change of the periods starts a round, which would otherwise wait for an hour.
     clock.move_single_node(cluster, 16 * DAY_SECONDS)?;
+    cluster.query(&["clock", "confirm", "--force"])?;
     cluster.apply("{ kind: Queue, name: other, recording_retention_days: 9 }")?;
     wait_for_audit(cluster, "Recordings.Erase", &called_back)?;
     wait_for_audit(cluster, "Recordings.Expire", &support)?;

@@ -30,7 +30,7 @@ stored! {
         caller: string = 5,
         caller_name: string = 6,
         trace: optional string = 7,
-        arrived_at: uint64 = 8,
+        arrived_at: uint64 = 8 as time,
         offer_count: uint32 = 9,
         legs_created: uint32 = 10,
         legs: repeated message<SavedCallLeg> = 11,
@@ -39,7 +39,7 @@ stored! {
         hops: uint32 = 27,
         waited_ms: uint64 = 29,
         called_back: bool = 32,
-        orphaned_since: optional uint64 = 34,
+        orphaned_since: optional uint64 = 34 as time,
         placed_by: optional string = 36, // Since cluster version 8.
         is_test_call: bool = 270, // Since cluster version 15.
         calling_agent: optional uint32 = 37, // Since cluster version 8.
@@ -121,25 +121,25 @@ stored! {
     QueueEntry as SavedQueueEntry {
         boost_ms: uint64 = 7,
         step: uint32 = 12,
-        step_at: optional uint64 = 13,
-        tier_at: optional uint64 = 14,
-        wait_until: optional uint64 = 16,
+        step_at: optional uint64 = 13 as time,
+        tier_at: optional uint64 = 14 as time,
+        wait_until: optional uint64 = 16 as time,
         callback: optional message<SavedCallback> = 17,
         earlier_callback: optional message<SavedCallback> = 18,
-        excluded_until: optional uint64 = 19, // Since cluster version 8.
+        excluded_until: optional uint64 = 19 as time, // Since cluster version 8.
     }
     save(row) {
         queue: uint32 = 1 => row.queue.save(),
         extra_queues: repeated uint32 = 2 => row.extra_queues.save(),
-        joined_at: uint64 = 6 => row.joined_at.save(),
+        joined_at: uint64 = 6 as time => row.joined_at.save(),
         preferred_agent: optional message<SavedPreferredAgent> = 10 => row.preferred_agent.save(),
         excluded_agent: optional uint32 = 11 => row.excluded_agent.save(),
         priority: uint32 = 3 => row.sort_key.priority.into(),
-        effective_join_ms: sint64 = 4 => row.sort_key.effective_join_ms,
+        effective_join_ms: sint64 = 4 as time => row.sort_key.effective_join_ms,
         sequence: uint64 = 5 => row.sort_key.sequence,
         requirements: repeated message<SavedSkillLevel> = 8 => Vec::new(), // This is a placeholder, which `save_call` replaces with the required skills.
         tier: uint32 = 9 => row.tier.into(),
-        announce_at: repeated uint64 = 15 =>
+        announce_at: repeated uint64 = 15 as time =>
             row.announce_at.iter().map(|at| at.unwrap_or(0)).collect(),
     }
     restore(saved) {
@@ -164,7 +164,7 @@ stored! {
 stored! {
     PreferredAgent as SavedPreferredAgent {
         agent: uint32 = 1,
-        until: optional uint64 = 2,
+        until: optional uint64 = 2 as time,
         preference: uint32 = 3,
     }
 }
@@ -175,8 +175,8 @@ stored! {
     CallbackRequest as SavedCallback {
         number: string = 1,
         attempts: uint32 = 2,
-        deferred_until: optional uint64 = 3,
-        expires: uint64 = 4,
+        deferred_until: optional uint64 = 3 as time,
+        expires: uint64 = 4 as time,
     }
 }
 
@@ -184,8 +184,8 @@ stored! {
     CallPart as SavedCallPart {
         agent: string = 1,
         queue: string = 2,
-        from_ms: uint64 = 3,
-        until_ms: uint64 = 4,
+        from_ms: uint64 = 3 as time,
+        until_ms: uint64 = 4 as time,
         hold_ms: uint64 = 5,
         ring_ms: uint64 = 6,
         team: string = 7, // Since cluster version 10.

@@ -293,8 +293,8 @@ stored! {
 
 stored! {
     Segment as SavedSegment {
-        from: uint64 = 2,
-        until: uint64 = 3,
+        from: uint64 = 2 as time,
+        until: uint64 = 3 as time,
         queue: optional string = 4,
         agent: optional string = 5,
         target: optional string = 6,

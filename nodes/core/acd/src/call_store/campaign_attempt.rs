@@ -106,13 +106,13 @@ stored! {
         contact: uint64 = 2,
         name: string = 3,
         data: repeated message<CallVariable> = 4,
-        dial_by: uint64 = 6,
+        dial_by: uint64 = 6 as time,
         agent_guaranteed: bool = 240, // Since cluster version 15.
         contact_leg: uint32 = 7,
         agent: string = 8,
-        dialled_at: uint64 = 9,
-        answered_at: uint64 = 10,
-        connected_at: uint64 = 11,
+        dialled_at: uint64 = 9 as time,
+        answered_at: uint64 = 10 as time,
+        connected_at: uint64 = 11 as time,
         sip_status: uint32 = 13,
         reason: string = 14,
     }
@@ -132,7 +132,7 @@ stored! {
         stage: uint32 = 1,
         agent: optional uint32 = 2,
         agent_leg: optional uint32 = 3,
-        until: uint64 = 4,
+        until: uint64 = 4 as time,
     }
 }
 

@@ -17,7 +17,7 @@ stored! {
     FlowExecution as SavedFlowExecution {
         flow: string = 1,
         step: uint32 = 2,
-        until: uint64 = 3,
+        until: uint64 = 3 as time,
         tries: uint32 = 4,
         repeats: uint32 = 5,
         typed: string = 6,
@@ -26,13 +26,13 @@ stored! {
         requires_confirmation: bool = 11,
         bot: optional message<VoiceBotStream> = 14,
         lookup_id: uint64 = 20,
-        ignore_digits_until: uint64 = 21,
+        ignore_digits_until: uint64 = 21 as time,
         retired_flow: uint64 = 22,
         is_typed_ahead: bool = 24,
         speech: optional message<SavedSpeechInput> = 25, // Since cluster version 14.
     }
     save(row) {
-        jumped_at: uint64 = 9 => row.jumps.0,
+        jumped_at: uint64 = 9 as time => row.jumps.0,
         jumps: uint32 = 10 => row.jumps.1.into(),
         repeat: optional message<Flow> = 23 =>
             row.repeat.as_deref().and_then(config_document::flow).cloned(),
@@ -65,7 +65,7 @@ stored! {
 stored! {
     Confirmation as SavedConfirmation {
         alternative: string = 3,
-        keys_from: uint64 = 4,
+        keys_from: uint64 = 4 as time,
         is_reading_back: bool = 6, // Since cluster version 15.
     }
     save(row) {
@@ -102,7 +102,7 @@ stored! {
         steps: repeated message<StepRecord> = 6,
         input: string = 7,
         references: uint32 = 8,
-        last_key_at: uint64 = 9,
+        last_key_at: uint64 = 9 as time,
         previous_answer: uint32 = 10,
         lookups_since_key: uint32 = 11,
         surveys: repeated message<SurveyAnswer> = 12, // Since cluster version 14.

@@ -112,7 +112,7 @@ stored! {
         requirement: uint32 = 8,
         missed_reason: optional string = 9,
         is_announced: bool = 10,
-        outage_ended_at: optional uint64 = 11,
+        outage_ended_at: optional uint64 = 11 as time,
         leg_controls: repeated message<SavedLegControl> = 12,
     }
 }
@@ -134,8 +134,8 @@ stored! {
     ManualPause as SavedManualPause {
         by: string = 1,
         agent: optional string = 2,
-        until: optional uint64 = 3,
-        requested_at: optional uint64 = 4,
+        until: optional uint64 = 3 as time,
+        requested_at: optional uint64 = 4 as time,
         is_precaution: bool = 5,
     }
 }

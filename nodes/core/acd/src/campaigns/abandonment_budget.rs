@@ -36,7 +36,7 @@ stored! {
     AbandonmentBudget as SavedBudget {
         answered: uint32 = 1,
         abandoned: uint32 = 2,
-        day_ends: uint64 = 3,
+        day_ends: uint64 = 3 as time,
     }
 }
 

@@ -362,8 +362,8 @@ stored! {
         removed: bool = 2,
         budget: required message<SavedBudget> = 3,
         history: required message<SavedCallHistory> = 4,
-        accepted_at: repeated uint64 = 5,
-        backoff_until: uint64 = 6,
+        accepted_at: repeated uint64 = 5 as time,
+        backoff_until: uint64 = 6 as time,
         has_phone_failure: bool = 7,
         trunk_refusal: string = 250,
     }

@@ -154,7 +154,7 @@ stored! {
 stored! {
     BlockedNumber as SavedBlockedNumber {
         number: string = 1,
-        until: uint64 = 2,
+        until: uint64 = 2 as time,
     }
 }
 
@@ -163,7 +163,7 @@ stored! {
         call: fixed64 = 1,
         campaign: string = 2,
         number: string = 3,
-        until: uint64 = 4,
+        until: uint64 = 4 as time,
     }
 }
 

@@ -60,7 +60,7 @@ stored! {
     DialOrder as SavedDialOrder {
         campaign: string = 1,
         number: string = 2,
-        until: uint64 = 3,
+        until: uint64 = 3 as time,
     }
 }
 

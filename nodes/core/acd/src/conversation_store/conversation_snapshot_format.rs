@@ -17,7 +17,7 @@ message! {
     SavedConversationStore {
         position: uint64 = 1,
         unrouted: repeated message<ConversationUpdate> = 2,
-        unrouted_until: optional uint64 = 3,
+        unrouted_until: optional uint64 = 3 as time,
     }
 
     SavedOpenConversation {
@@ -26,29 +26,29 @@ message! {
         inbox: string = 3,
         channel: int32 = 4,
         state: int32 = 5,
-        since: uint64 = 6,
-        until: optional uint64 = 7,
+        since: uint64 = 6 as time,
+        until: optional uint64 = 7 as time,
         assigned_agent: optional uint32 = 8,
-        offered_at: uint64 = 9,
+        offered_at: uint64 = 9 as time,
         agent: optional string = 10,
         item: required message<SavedConversationItem> = 11,
         is_return: bool = 12,
-        overdue_at: optional uint64 = 13,
+        overdue_at: optional uint64 = 13 as time,
         last_message: uint32 = 14,
         last_customer_message: uint32 = 15,
-        unanswered_since: optional uint64 = 16,
+        unanswered_since: optional uint64 = 16 as time,
         has_customer_left: bool = 17,
         transferred_by: optional string = 18,
         contact: required message<SavedContact> = 19,
-        timer: optional uint64 = 20,
+        timer: optional uint64 = 20 as time,
     }
 
     SavedConversationItem {
         queue: uint32 = 1,
         priority: uint32 = 2,
-        effective_join_ms: sint64 = 3,
+        effective_join_ms: sint64 = 3 as time,
         sequence: uint64 = 4,
-        joined_at: uint64 = 5,
+        joined_at: uint64 = 5 as time,
         requirements: repeated message<SavedSkillLevel> = 6,
         tier: uint32 = 7,
         preferred_agent: optional uint32 = 8,
@@ -59,12 +59,12 @@ message! {
 
 stored! {
     Contact as SavedContact {
-        started_at: uint64 = 1,
+        started_at: uint64 = 1 as time,
         first_message: uint32 = 2,
         customer_messages: uint32 = 3,
         replies: uint32 = 4,
-        first_reply_at: optional uint64 = 5,
-        answered_at: optional uint64 = 6,
+        first_reply_at: optional uint64 = 5 as time,
+        answered_at: optional uint64 = 6 as time,
         offers: uint32 = 7,
         waited_ms: uint64 = 8,
         ended_by: optional string = 9,

@@ -10,7 +10,7 @@ stored! {
         previous_incarnation: fixed64 = 4,
         sip: string = 5,
         up: bool = 6,
-        since: uint64 = 7,
+        since: uint64 = 7 as time,
         draining: bool = 8,
         overloaded: bool = 9,
         is_drain_forced: bool = 860, // Since cluster version 16.

@@ -193,7 +193,7 @@ message! {
     SavedPendingAudit {
         id: uint64 = 1,
         task: required message<AuditTask> = 2,
-        due: uint64 = 3,
+        due: uint64 = 3 as time,
     }
 }
 
@@ -211,7 +211,7 @@ stored! {
             MonitorStage::Dialled { star_code_call, .. } => Some(star_code_call),
             _ => None,
         },
-        ring_until: optional uint64 = 7 => match row.stage {
+        ring_until: optional uint64 = 7 as time => match row.stage {
             MonitorStage::Ringing { until, .. } => Some(until),
             _ => None,
         },

@@ -38,6 +38,17 @@ pub(crate) fn expire_queue(cx: &mut Context<impl CallHooks>, key: QueueKey) {
     }
 }
 
+/// Opens or closes a queue after the time has been set back. Callers who are waiting stay.
+pub(crate) fn reapply_opening_hours(cx: &mut Context, key: QueueKey) {
+    // The router reacts only to a change of the pause, so it first gets the opposite value.
+    if is_text_queue(&cx.router[key]) {
+        let is_open = cx.router[key].is_open_at(cx.now);
+        cx.router[key].restore_paused(is_open);
+    }
+    update_open_state(cx, key);
+    resume_callbacks(cx, key);
+}
+
 /// If a waiting call's queue has closed and is configured to remove waiting callers, applies
 /// the queue's `closed` action to the call.
 pub(super) fn evict_if_closed(cx: &mut Context<impl CallHooks>, call: CallKey) {

@@ -17,30 +17,30 @@ message! {
         slot: uint32 = 1,
         name: string = 2,
         removed: bool = 6,
-        since: uint64 = 7,
+        since: uint64 = 7 as time,
         contacts: repeated message<SavedSipContact> = 8,
         answered: uint64 = 9,
         presence: uint32 = 16,
         reason: string = 17,
-        until: optional uint64 = 18,
+        until: optional uint64 = 18 as time,
         after_call: uint32 = 19,
         after_reason: string = 20,
         assigned: repeated message<SavedAssignedCall> = 21,
         rank: required message<SavedAgentReadyOrder> = 22,
-        last_call_end: uint64 = 23,
+        last_call_end: uint64 = 23 as time,
         consecutive_ronas: uint32 = 24,
         shift: required message<SavedAgentWorkload> = 25,
         day: required message<SavedAgentWorkload> = 26,
-        recent_talk_times: repeated message<SavedKeyedDuration> = 27,
+        recent_talk_times: repeated message<SavedTalkTime> = 27,
         state_ms: repeated uint64 = 28,
-        counted_until: uint64 = 29,
+        counted_until: uint64 = 29 as time,
         counts: optional message<SavedCallCounts> = 30,
         last_conversation: optional message<SavedKeyedDuration> = 31,
         memberships: repeated message<SavedQueueMembership> = 32,
         pool_entries: repeated message<SavedReadyPoolEntry> = 33,
-        timer: optional uint64 = 34,
+        timer: optional uint64 = 34 as time,
         last_call: fixed64 = 35, // Since cluster version 10.
-        logout_at: optional uint64 = 37, // Since cluster version 14.
+        logout_at: optional uint64 = 37 as time, // Since cluster version 14.
         recent_calls: repeated message<SavedRecentCall> = 38, // Since cluster version 14.
         awaited_disposition: optional message<SavedAwaitedDisposition> = 39, // Since cluster version 14.
         is_monitoring: bool = 110, // Since cluster version 14.
@@ -68,6 +68,7 @@ pub(crate) fn save_agent(slot: u32, agent: &Agent) -> SavedAgent {
         NextPresence::LoggedOut => (2, String::new()),
     };
     let duration = |(key, ms)| SavedKeyedDuration { key, ms };
+    let talk_time = |(end, ms)| SavedTalkTime { end, ms };
     let last_conversation = agent.last_conversation.map(|(queue, ms)| (queue.slot().into(), ms));
 
     SavedAgent {
@@ -88,7 +89,7 @@ pub(crate) fn save_agent(slot: u32, agent: &Agent) -> SavedAgent {
         consecutive_ronas: status.consecutive_no_answers,
         shift: status.shift.save(),
         day: status.day.save(),
-        recent_talk_times: status.recent_items.iter().copied().map(duration).collect(),
+        recent_talk_times: status.recent_items.iter().copied().map(talk_time).collect(),
         // The format has one more state, which is reserved and always 0.
         state_ms: status.state_ms.into_iter().chain([0]).collect(),
         counted_until: status.counted_until,
@@ -135,7 +136,7 @@ pub(crate) fn restore_agent(saved: SavedAgent) -> Result<(u32, Agent)> {
         pool_entries: SnapshotValue::restore(saved.pool_entries)?,
         shift: SnapshotValue::restore(saved.shift)?,
         day: SnapshotValue::restore(saved.day)?,
-        recent_items: saved.recent_talk_times.iter().map(|talk| (talk.key, talk.ms)).collect(),
+        recent_items: saved.recent_talk_times.iter().map(|talk| (talk.end, talk.ms)).collect(),
         state_ms: std::array::from_fn(|state| saved.state_ms.get(state).copied().unwrap_or(0)),
         counted_until: saved.counted_until,
     };
@@ -180,8 +181,12 @@ message! {
         counts: optional message<SavedCallCounts> = 2,
     }
 
-    /// A (key, milliseconds) pair in an agent's snapshot. It stores either a recent call as (end
-    /// time, talk time), or the last conversation as (queue index, handle time).
+    SavedTalkTime {
+        end: uint64 = 1 as time,
+        ms: uint64 = 2,
+    }
+
+    /// The queue index and the handle time of the agent's last conversation.
     SavedKeyedDuration {
         key: uint64 = 1,
         ms: uint64 = 2,
@@ -192,7 +197,7 @@ stored! {
     SipContact as SavedSipContact {
         uri: string = 1,
         gateway: string = 2,
-        expires: uint64 = 3,
+        expires: uint64 = 3 as time,
         path: optional string = 4,
         connection_bound: bool = 5,
         reg_id: uint32 = 6, // Since cluster version 7.
@@ -219,7 +224,7 @@ stored! {
 stored! {
     AwaitedDisposition as SavedAwaitedDisposition {
         call: fixed64 = 1,
-        usual_end: uint64 = 2,
+        usual_end: uint64 = 2 as time,
     }
 }
 
@@ -227,14 +232,14 @@ stored_enum!(AssignmentStage { Reserved, Handling, Held, Consulting } else "inva
 
 stored! {
     ReadyOrder as SavedAgentReadyOrder {
-        since: uint64 = 1,
+        since: uint64 = 1 as time,
         sequence: uint64 = 2,
     }
 }
 
 stored! {
     Workload as SavedAgentWorkload {
-        from: uint64 = 1,
+        from: uint64 = 1 as time,
         items: uint32 = 2,
         active_ms: uint64 = 3,
         busy_ms: uint64 = 4,
@@ -278,7 +283,7 @@ stored! {
     }
     save(row) {
         key: uint64 = 3 => row.rank.key,
-        since: uint64 = 4 => row.rank.since,
+        since: uint64 = 4 as time => row.rank.since,
         tier: uint32 = 5 => row.rank.tier.into(),
         sequence: uint64 = 6 => row.rank.sequence,
     }
@@ -291,6 +296,9 @@ stored! {
         },
     }
 }
+
+// A restore converts these states, so a repair of log time never meets one.
+impl crate::time_shift::ShiftTimes for SavedAgentStateV1 {}
 
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub(crate) enum SavedAgentStateV1 {
@@ -311,20 +319,20 @@ pub(crate) enum SavedAgentStateV1 {
 message! {
     SavedNotReadyAgentV1 {
         reason: string = 1,
-        until: optional uint64 = 2,
+        until: optional uint64 = 2 as time,
     }
 
     SavedReservedAgentV1 {
         call: uint32 = 1,
         leg: uint32 = 2,
-        until: uint64 = 3,
+        until: uint64 = 3 as time,
         rank: required message<SavedAgentReadyOrder> = 4,
     }
 
     SavedTalkingAgentV1 {
         call: uint32 = 1,
         leg: uint32 = 2,
-        since: uint64 = 3,
+        since: uint64 = 3 as time,
         after_logged_out: bool = 4,
         after_not_ready: optional string = 5,
     }

@@ -21,7 +21,7 @@ stored! {
         handled: uint64 = 20,
         handle_ms: uint64 = 21,
         today: optional message<SavedCallCounts> = 30, // The queue's daily statistics (`today`) exist since cluster version 12.
-        closed_until: uint64 = 31, // The end time of a manual closure (`closed_until`) exists since cluster version 13.
+        closed_until: uint64 = 31 as time, // The end time of a manual closure (`closed_until`) exists since cluster version 13.
         wait_calibration: repeated message<SavedMultipliers> = 34, // Since cluster version 15.
         wait_accuracy: optional message<WaitAccuracy> = 35, // Since cluster version 15.
         load_factor: optional message<SavedLoadFactor> = 36, // Since cluster version 15.
@@ -32,7 +32,7 @@ stored! {
         name: string = 2 => String::new(),
         cursor: optional uint32 = 19 => None,
         pools: repeated message<SavedAgentPool> = 22 => Vec::new(),
-        timer: optional uint64 = 23 => row.timer,
+        timer: optional uint64 = 23 as time => row.timer,
         offered: uint64 = 13 => row.totals.offered,
         answered: uint64 = 14 => row.totals.answered,
         abandoned: uint64 = 15 => row.totals.abandoned,

@@ -7,8 +7,8 @@ use crate::snapshot_encoding::{Corrupt, Result, SnapshotValue};
 
 stored! {
     ClientSession as SavedClientSession {
-        last_seen: uint64 = 2,
-        check_at: uint64 = 3,
+        last_seen: uint64 = 2 as time,
+        check_at: uint64 = 3 as time,
         acknowledged_below: uint64 = 4,
         replies: repeated message<SavedCommandReply> = 5,
     }

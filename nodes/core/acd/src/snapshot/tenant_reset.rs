@@ -32,6 +32,7 @@ impl Tenant {
         tenant.cx.router = Router::new(Counters { sequence: saved.sequence, rng: saved.rng });
         tenant.cx.set_cluster_version(saved.cluster_version);
         tenant.cx.last_request_id = saved.last_request_id;
+        tenant.cx.time_jump = saved.time_jump.unwrap_or_default();
         tenant.cx.recent_requests = SnapshotValue::restore(saved.recent_requests)?;
         // The alerts stay, so that those who were told about one also learn that it is resolved.
         tenant.cx.parts.alerts = AlertStore::restore(saved.alerts.unwrap_or_default());

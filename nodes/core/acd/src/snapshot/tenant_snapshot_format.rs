@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use core_types::v1::{AlertSnapshot, Flow};
+use core_types::v1::{AlertSnapshot, Flow, TimeJump};
 use router::{Counters, Skills};
 
 use super::reply_cache_format::{SavedClientSession, restore_sender};
@@ -41,7 +41,7 @@ const SLOTS_MAX: u32 = 1 << 24;
 
 stored! {
     in_place Tenant.cx as SavedTenant {
-        now: uint64 = 1,
+        now: uint64 = 1 as time,
         config_version: uint64 = 2,
         /// The cluster version, or 0 in snapshots of version 1.
         cluster_version: uint32 = 11,
@@ -94,6 +94,8 @@ stored! {
         retired_flows: repeated message<SavedRetiredFlow> = 31 => tenant.cx.parts.ivr.retired_flows().iter()
             .filter_map(|(&key, flow)| Some(SavedRetiredFlow { key, flow: config_document::flow(flow)?.clone() }))
             .collect(),
+        // Snapshots contain skipped time from cluster version 16 on.
+        time_jump: optional message<TimeJump> = 890 => tenant.cx.time_jump.saved(),
         imported_backup_ms: uint64 = 32 => tenant.cx.statistics.imported().0,
         imported_chunks: uint32 = 33 => tenant.cx.statistics.imported().1,
         // Leave the lists of agents, calls and configuration documents empty here. They can be
@@ -110,13 +112,13 @@ message! {
     SavedStickyAgent {
         caller: string = 1,
         agent: string = 2,
-        at: uint64 = 3,
+        at: uint64 = 3 as time,
     }
 
     /// A manually closed schedule.
     SavedScheduleClosure {
         schedule: string = 1,
-        until: uint64 = 2,
+        until: uint64 = 2 as time,
     }
 
     /// An old version of an IVR flow, which is kept for the calls that are still running it.
@@ -127,13 +129,20 @@ message! {
 }
 
 /// Restores a tenant from a decoded snapshot, rebuilds its indexes and checks its invariants.
-pub(super) fn restore_tenant(mut saved: SavedTenant, limits: TenantLimits) -> Result<Tenant> {
+pub(super) fn restore_tenant(saved: SavedTenant, limits: TenantLimits) -> Result<Tenant> {
+    let tenant = restore_unchecked(saved, limits)?;
+    tenant.check().map_err(|_| Corrupt("the restored state violates an invariant"))?;
+    Ok(tenant)
+}
+
+pub(super) fn restore_unchecked(mut saved: SavedTenant, limits: TenantLimits) -> Result<Tenant> {
     let mut tenant = Tenant::with_limits(limits);
     if saved.cluster_version == 0 {
         v1_snapshot_upgrade::upgrade(&mut saved)?;
     }
     saved.restore_plain_fields(&mut tenant)?;
     let cx = &mut tenant.cx;
+    cx.time_jump = saved.time_jump.unwrap_or_default();
 
     for row in saved.sticky_agents {
         cx.sticky_agents.insert(row.caller.into(), row.agent.into(), row.at);
@@ -201,7 +210,6 @@ pub(super) fn restore_tenant(mut saved: SavedTenant, limits: TenantLimits) -> Re
         StatisticsStore::restore(saved.interval_ends, saved.day_ends, regions, imported);
 
     index_rebuild::build(&mut tenant, &saved.queues);
-    tenant.check().map_err(|_| Corrupt("the restored state violates an invariant"))?;
     Ok(tenant)
 }
 

@@ -6,16 +6,28 @@ use crate::agents::{self, check_reason};
 use crate::commands::{CommandAccepted, CommandReply};
 use crate::tenant_state_machine::Tenant;
 use crate::{
-    alerts, call_control, call_recording, caller_erasure, calls, campaigns, config_changes,
-    conversations, gateways, ivr, monitoring, queues, voicemail,
+    Timestamp, alerts, call_control, call_recording, caller_erasure, calls, campaigns,
+    config_changes, conversations, gateways, ivr, monitoring, queues, voicemail,
 };
 
 impl Tenant {
-    pub(super) fn execute(&mut self, kind: Kind, trace: Option<String>) -> CommandReply {
+    /// `leader_time` is the entry's timestamp, which can be earlier than the tenant's time.
+    pub(super) fn execute(
+        &mut self,
+        kind: Kind,
+        trace: Option<String>,
+        leader_time: Timestamp,
+    ) -> CommandReply {
         let cx = &mut self.cx;
         match kind {
             // Configuration and administration.
             Kind::AdvanceClock(_) | Kind::TakeLead(_) => Ok(CommandAccepted),
+            Kind::RepairTime(_) => self.repair_time(leader_time),
+            Kind::ConfirmTime(_) => {
+                cx.time_jump = Default::default();
+                voicemail::set_voicemail_timer(cx);
+                Ok(CommandAccepted)
+            }
             Kind::SetRules(request) => self.set_cluster_version(request.version),
             Kind::Configure(request) => {
                 let documents = request.documents.into_iter().filter_map(|document| document.kind);

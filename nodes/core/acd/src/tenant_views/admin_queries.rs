@@ -42,6 +42,7 @@ impl Tenant {
             config_version: self.cx.config_version,
             at_ms: self.cx.now,
             rules: self.cx.cluster_version,
+            skipped_ms: self.cx.time_jump.skipped_ms,
             ..Totals::default()
         }
     }

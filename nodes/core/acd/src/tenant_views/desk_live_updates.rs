@@ -277,7 +277,7 @@ fn hash_call(cx: &Context<Parts>, call: &Call) -> u64 {
         call.region.as_deref(),
     )
         .hash(&mut fingerprint);
-    (call.awaits_callback(), call.calling_agent.is_some()).hash(&mut fingerprint);
+    (call.arrived_at, call.awaits_callback(), call.calling_agent.is_some()).hash(&mut fingerprint);
     alert_times(cx, call).hash(&mut fingerprint);
     (call.recording_state_name(), call_recording::can_start_recording(cx, call))
         .hash(&mut fingerprint);

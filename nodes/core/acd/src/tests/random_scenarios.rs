@@ -10,6 +10,7 @@ mod conversation_scenarios;
 mod monitoring_scenarios;
 mod recorded_calls;
 mod spoken_answers;
+mod time_repairs;
 
 pub(crate) use config_generator::documents;
 

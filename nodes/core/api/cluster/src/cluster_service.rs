@@ -3,6 +3,7 @@
 //! Requests are forwarded to the leader of the cluster directory (shard 0). The placement scheduler
 //! on that node carries them out.
 
+mod log_time;
 mod move_tenant;
 mod recover_tenant;
 
@@ -24,11 +25,12 @@ use node_api::{
     grpc_errors::{not_found_status, rejection_status},
 };
 use proto::v1::{
-    AddShardsRequest, ChangeNodeRequest, ClusterView, CreateShard, DetachDatabaseReply,
-    DetachDatabaseRequest, GetClusterRequest, MoveLeaderRequest, MoveTenantRequest,
-    NodeDesiredState, NotLeader, RaiseClusterVersion, RaiseClusterVersionRequest,
-    RecoverTenantReply, RecoverTenantRequest, RejectionCode, ReplicaChangeRequest, SetNode,
-    TransferLeadership, cluster_client::ClusterClient, cluster_server, directory_entry::Kind,
+    AddShardsRequest, ChangeNodeRequest, ClockChangeReply, ClusterView, ConfirmClockRequest,
+    CreateShard, DetachDatabaseReply, DetachDatabaseRequest, GetClusterRequest, MoveLeaderRequest,
+    MoveTenantRequest, NodeDesiredState, NotLeader, RaiseClusterVersion,
+    RaiseClusterVersionRequest, RecoverTenantReply, RecoverTenantRequest, RejectionCode,
+    RepairClockRequest, ReplicaChangeRequest, SetNode, TransferLeadership,
+    cluster_client::ClusterClient, cluster_server, directory_entry::Kind,
     replica_change_request::ReplicaChange, steward_client::StewardClient,
 };
 use tokio::time::{Instant, sleep};
@@ -132,6 +134,20 @@ impl cluster_server::Cluster for ClusterService {
         Box::pin(recover_tenant::run(&self.querier(), request.into_inner()))
             .await
             .map(Response::new)
+    }
+
+    async fn confirm_clock(
+        &self,
+        _: Request<ConfirmClockRequest>,
+    ) -> Result<Response<ClockChangeReply>, Status> {
+        Box::pin(log_time::confirm(&self.querier())).await.map(Response::new)
+    }
+
+    async fn repair_clock(
+        &self,
+        _: Request<RepairClockRequest>,
+    ) -> Result<Response<ClockChangeReply>, Status> {
+        Box::pin(log_time::repair(&self.querier())).await.map(Response::new)
     }
 
     async fn detach_database(

@@ -47,6 +47,25 @@ impl ClusterOverview {
     }
 }
 
+/// What is wrong with the time of one Raft log.
+#[derive(Debug)]
+pub struct LogTime {
+    /// The log's tenant, or `None` for the directory.
+    pub tenant: Option<TenantRow>,
+    /// How far the time is in the future. A difference between two good clocks counts as 0.
+    pub ahead_ms: u64,
+    /// The skipped time that no admin has confirmed.
+    pub skipped_ms: u64,
+}
+
+impl LogTime {
+    fn new(tenant: Option<TenantRow>, at_ms: u64, skipped_ms: u64) -> Self {
+        let ahead_ms = at_ms.saturating_sub(now_ms());
+        let is_ahead = ahead_ms > 2 * TOLERANCE_US / 1_000;
+        Self { tenant, ahead_ms: if is_ahead { ahead_ms } else { 0 }, skipped_ms }
+    }
+}
+
 impl ClusterQuerier {
     /// Returns the status of nodes and shards, as reported by the nodes that are up.
     pub async fn node_overview(&self) -> ClusterOverview {
@@ -115,15 +134,29 @@ impl ClusterQuerier {
                 status.quarantined_tenants.push(QuarantinedTenant { tenant, ..quarantined });
             }
             let PeerQueryResult::Totals(totals) = totals else { continue };
-            status.faults.extend(log_time_fault(&row.name, totals.at_ms));
             status.calls_waiting += totals.calls_waiting;
             status.calls_talking += totals.calls_talking;
             status.agents_ready += totals.agents_ready;
             status.agents_total += totals.agents_total;
             overview.tenants.push((row, totals));
         }
+
+        status.faults.extend(log_time_faults(&self.log_times(&overview.tenants).await));
         overview.gateways = gateways;
         Ok(())
+    }
+
+    /// Returns the times of the directory's log and of these tenants' logs.
+    pub async fn log_times(&self, tenants: &[(TenantRow, Totals)]) -> Vec<LogTime> {
+        let directory = self
+            .shards
+            .queries()
+            .read_local_directory(|it| LogTime::new(None, it.now_ms(), it.skipped_ms(now_ms())));
+        let mut logs = Vec::from_iter(directory.await);
+        for (row, totals) in tenants {
+            logs.push(LogTime::new(Some(row.clone()), totals.at_ms, totals.skipped_ms));
+        }
+        logs
     }
 
     /// Adds the rewinds and the suspensions that concern these tenants.
@@ -181,15 +214,28 @@ fn machine_faults(nodes: &[(u64, Option<NodeDescription>)]) -> Vec<String> {
     faults
 }
 
-/// Describes a tenant whose latest command carries a time in the future.
-fn log_time_fault(tenant: &str, at_ms: u64) -> Option<String> {
-    let ahead_ms = at_ms.saturating_sub(now_ms());
-    (ahead_ms > 2 * TOLERANCE_US / 1_000).then(|| {
-        let ahead = duration_text(ahead_ms);
+/// Describes each log whose time is in the future, or else the time that was skipped.
+fn log_time_faults(logs: &[LogTime]) -> Vec<String> {
+    let describe = |log: &LogTime| {
+        let name =
+            log.tenant.as_ref().map_or("the directory".into(), |it| format!("tenant {}", it.name));
+        let ahead = duration_text(log.ahead_ms);
         format!(
-            "the time of tenant {tenant} is {ahead} ahead; see docs/alerts.md#cordboardlogtimeahead"
+            "the time of {name} is {ahead} ahead; check the clocks, and run `cordctl clock repair`"
         )
-    })
+    };
+    let mut faults: Vec<String> =
+        logs.iter().filter(|log| log.ahead_ms > 0).map(describe).collect();
+
+    let skipped_ms = logs.iter().map(|log| log.skipped_ms).max().unwrap_or(0);
+    if skipped_ms > 0 && faults.is_empty() {
+        faults.push(format!(
+            "the time has jumped by {}, which retention does not count; if the cluster was stopped for \
+             that long, run `cordctl clock confirm`",
+            duration_text(skipped_ms)
+        ));
+    }
+    faults
 }
 
 /// Rounds a duration to a unit of which it has at least two.

@@ -7,6 +7,7 @@
 use std::{
     collections::BTreeMap,
     io::{self, Read as _},
+    sync::atomic::Ordering,
 };
 
 use cluster::{CdrOutbox, OutboxRecordKey, PSEUDO_SHARD_MIN, RaftStoreError, TaggedOutboxRecord};
@@ -53,7 +54,10 @@ impl RecordWriter {
         let statistics: Vec<Record> = records.iter().filter(filter).map(plain).collect();
         let Some(last) = statistics.last() else { return Ok(()) };
         self.write(statistics_shard(shard), index, &statistics)?;
-        let (shard, oldest_ms) = (statistics_shard(shard), last.at_ms.saturating_sub(RETENTION_MS));
+
+        let shard = statistics_shard(shard);
+        let now_ms = last.at_ms.min(self.retention_time_ms.load(Ordering::Relaxed));
+        let oldest_ms = now_ms.saturating_sub(RETENTION_MS);
         while first_ms(&self.outbox, shard)?.is_some_and(|first_ms| first_ms < oldest_ms) {
             self.outbox.prune(shard, 1)?;
             self.gaps.on_pruned(&self.outbox, shard)?;

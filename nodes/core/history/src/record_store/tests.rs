@@ -262,10 +262,23 @@ fn offered(records: &RecordStore, from_ms: u64) -> Vec<u64> {
 }
 
 #[test]
+fn record_from_the_future_expires_no_statistics() {
+    let dir = tempfile::tempdir().expect("the temporary directory is created");
+    let records = open(dir.path(), 32);
+    let day = 24 * 3_600_000;
+    records.set_retention_time(2 * day);
+    records.put(SHARD, 1, vec![interval(day, 5)]);
+    records.put(SHARD, 2, vec![interval(900 * day, 6)]);
+    records.flush();
+    assert!(records.gaps(crate::statistics_shard(SHARD)).is_empty());
+}
+
+#[test]
 fn statistics_are_retained_400_days_regardless_of_call_volume() {
     let dir = tempfile::tempdir().expect("the temporary directory is created");
     let records = open(dir.path(), 32);
     let (interval_ms, day) = (api_types::call_statistics::INTERVAL_MS, 24 * 3_600_000);
+    records.set_retention_time(402 * day);
     records.put(SHARD, 1, vec![interval(interval_ms, 5)]);
     (2..=100).for_each(|index| records.put(SHARD, index, vec![call(index)]));
     records.put(SHARD, 101, vec![interval(400 * day, 6)]);

@@ -8,26 +8,29 @@ use crate::monotonic_clock::{SLEW_US_MAX, TOLERANCE_US};
 
 /// The clocks of another node.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct PeerClock {
-    pub(super) system_us: i64,
+pub struct PeerClock {
+    /// The clock of the peer's machine.
+    pub system_us: i64,
     /// The time that the peer works with.
-    pub(super) node_us: i64,
-    pub(super) is_confirmed: bool,
+    pub node_us: i64,
+    /// True if a majority has confirmed that time.
+    pub is_confirmed: bool,
 }
 
 /// What a node concludes from one comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct ClockVerdict {
+pub struct ClockVerdict {
     /// The time that the node should work with.
-    pub(super) correction_us: i64,
+    pub correction_us: i64,
     /// True if a majority has ever confirmed that time, which then stays right on the monotonic clock.
-    pub(super) is_confirmed: bool,
+    pub is_confirmed: bool,
     /// True if a majority contradicts this node's system clock.
-    pub(super) is_wrong: bool,
+    pub is_wrong: bool,
 }
 
 /// Compares this node's system clock with the clocks of the peers that have answered.
-pub(super) fn judge(own_system_us: i64, was_confirmed: bool, peers: &[PeerClock]) -> ClockVerdict {
+#[must_use]
+pub fn judge(own_system_us: i64, was_confirmed: bool, peers: &[PeerClock]) -> ClockVerdict {
     let peer_clocks = peers.iter().map(|peer| peer.system_us);
     let system_clocks: Vec<i64> = once(own_system_us).chain(peer_clocks).collect();
     let has_majority = |time_us: i64| {

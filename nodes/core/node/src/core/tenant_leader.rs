@@ -194,6 +194,8 @@ pub(super) struct TenantLeaderState {
     is_deadline_near: bool,
     /// The tenant's time at which it was last found idle without a recorded call.
     idle_checked_us: u64,
+    /// The proposed `RepairTime` command for which `time` has been set back.
+    time_repair: Option<CommandKey>,
 }
 
 impl TenantLeaderState {
@@ -214,6 +216,7 @@ impl TenantLeaderState {
             resolving: 0,
             is_deadline_near: false,
             idle_checked_us: 0,
+            time_repair: None,
         }
     }
 
@@ -486,6 +489,7 @@ impl TenantLeaderState {
         if retries.cluster_version {
             self.enqueue_initial_version(now_us);
         }
+        self.finish_time_repair(now_us, state);
         self.digit_vault.prune(state);
         self.resolve_digits(now_us, state);
         let shard_us = self.time.read(now_us);
@@ -503,6 +507,18 @@ impl TenantLeaderState {
             );
         }
         self.watchers.keep_alive(now_us, self.time.peek(now_us) / 1_000, state, effects);
+    }
+
+    /// Continues from the log's time if a repair has failed, because no timer would fire otherwise.
+    fn finish_time_repair(&mut self, now_us: u64, state: &acd::Tenant) {
+        if self.time_repair.take_if(|id| !self.pending.contains_key(id)).is_none() {
+            return;
+        }
+        self.idle_checked_us = 0;
+        let log_us = state.now().saturating_mul(1_000);
+        if log_us > now_us {
+            self.time.begin(now_us, log_us);
+        }
     }
 
     /// Returns true if the tenant has recorded calls and its log has been idle for too long.
@@ -539,6 +555,13 @@ impl TenantLeaderState {
                 }
             }
         }
+
+        // The entries that follow a repair must not move the time ahead again.
+        if let Some(repair) = taken.iter().rfind(|logged| is_time_repair(logged)) {
+            self.time_repair = repair.id.map(|id| (id.sender, id.number));
+            self.time.set_back();
+        }
+
         let at_ms = self.time.read(now_us) / 1_000;
         // In the log entry, tenant 0 stands for the tenant that has the same number as the shard.
         // Use that form where possible, for compatibility with earlier releases.
@@ -703,6 +726,10 @@ const fn may_be_submitted(command: &Command) -> bool {
         Some(command::Kind::SetRules(set)) => set.version <= acd::LATEST_VERSION,
         Some(_) => true,
     }
+}
+
+const fn is_time_repair(logged: &LoggedCommand) -> bool {
+    matches!(logged.command, Some(Command { kind: Some(command::Kind::RepairTime(_)) }))
 }
 
 const fn to_command_id((sender, number): CommandKey) -> CommandId {

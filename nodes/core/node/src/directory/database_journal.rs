@@ -37,8 +37,7 @@ impl Directory {
         match self.check_journal_access(&read.database) {
             Ok(()) => {
                 let tenant = read.tenants.first().filter(|_| read.with_retention_policy);
-                let retention_policy =
-                    tenant.map(|it| self.retention_policy(TenantName::new(it), self.at_ms));
+                let retention_policy = tenant.map(|it| self.protecting_policy(TenantName::new(it)));
                 JournalReply { retention_policy, ..self.journal.read(read) }
             }
             Err(rejection) => JournalReply {

@@ -173,6 +173,7 @@ impl Directory {
             self.report_deliveries.save(),
             DirectorySnapshot {
                 last_backup_ms: self.last_backup_ms,
+                time_jump: self.time_jump.saved(),
                 history_database: self.history_database.clone(),
                 database_copy: self.database_copy.clone(),
                 ..DirectorySnapshot::default()
@@ -262,7 +263,10 @@ impl Directory {
     ///
     /// Fails if the bytes are not a directory snapshot.
     pub fn restore(bytes: &[u8]) -> Result<Self, prost::DecodeError> {
-        let mut snapshot = DirectorySnapshot::decode(bytes)?;
+        DirectorySnapshot::decode(bytes).map(Self::from_snapshot)
+    }
+
+    pub(super) fn from_snapshot(mut snapshot: DirectorySnapshot) -> Self {
         let documents = Arc::new(std::mem::take(&mut snapshot.documents).into_iter().collect());
 
         // The fields are evaluated in this order, and each takes its own rows from the snapshot.
@@ -310,9 +314,10 @@ impl Directory {
             database_copy: snapshot.database_copy,
             journal: Journal::restore(snapshot.journal),
             at_ms: snapshot.at_ms,
+            time_jump: snapshot.time_jump.unwrap_or_default(),
         };
         directory.ensure_main_tenant();
-        Ok(directory)
+        directory
     }
 }
 

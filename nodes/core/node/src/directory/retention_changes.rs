@@ -86,12 +86,12 @@ impl Directory {
         if !Feature::RetentionSafeguards.is_enabled(self.cluster_version) {
             return;
         }
+        let now_ms = self.retention_time_ms(self.at_ms);
         let tenants: BTreeSet<&str> = changed.iter().map(|it| tenant_row_name(it)).collect();
         for tenant in tenants {
             if let Some(shortened) = ShortenedRetention::between(previous, &self.documents, tenant)
             {
-                self.retention_changes
-                    .add(to_change(shortened, self.version, self.at_ms), self.at_ms);
+                self.retention_changes.add(to_change(shortened, self.version, self.at_ms), now_ms);
             }
         }
     }

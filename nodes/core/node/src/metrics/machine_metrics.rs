@@ -18,6 +18,8 @@ pub(crate) struct MachineMetrics {
     flush_seconds: Counter<f64, AtomicU64>,
     pending_flush_seconds: Gauge<f64, AtomicU64>,
     clock_offset_seconds: Gauge<f64, AtomicU64>,
+    pub(crate) skipped_seconds: Gauge,
+    pub(crate) directory_ahead_seconds: Gauge,
 }
 
 impl MachineMetrics {
@@ -31,6 +33,14 @@ impl MachineMetrics {
             pending_flush_seconds: registry.add(
                 "raft_log_pending_flush_seconds",
                 "How long the current flush of the Raft log has been waiting for the disk, or 0 if there is none",
+            ),
+            skipped_seconds: registry.add(
+                "time_skipped_seconds",
+                "The most time that one of this node's logs has skipped. Retention does not count it until an admin confirms it",
+            ),
+            directory_ahead_seconds: registry.add(
+                "directory_time_ahead_seconds",
+                "How far the time of the directory's latest entry is in the future",
             ),
             clock_offset_seconds: registry.add(
                 "clock_offset_seconds",

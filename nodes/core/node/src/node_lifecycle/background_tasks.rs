@@ -14,6 +14,7 @@ use std::{
 use cluster::LogWriterCounters;
 use history::RecordStore;
 use mtls::GrpcListenerCounters;
+use proto::v1::{AdvanceClock, directory_entry};
 use tokio::{sync::mpsc, task::JoinSet};
 
 use super::NodeContext;
@@ -21,14 +22,17 @@ use crate::{
     audio_sync::AudioSync,
     cluster_join::{JoinClient, NodeRejected},
     config_distributor::ConfigDistributor,
+    directory::Directory,
     membership_sync::MembershipSync,
     metrics::{NodeMetrics, gauge_value},
+    monotonic_clock::now_ms,
     node_config::NodeConfig,
     node_vitals::NodeVitals,
     placement_scheduler::PlacementScheduler,
     poll_timer::next_poll,
     readiness_check::JoinTime,
     record_backfill::RecordBackfill,
+    shard_router::{ELECTION_WAIT, ShardRouter},
     tenant_moves::TenantMover,
 };
 
@@ -103,6 +107,7 @@ pub(super) fn spawn(
     tasks.spawn(distributor.run());
     tasks.spawn(mover.run());
     tasks.spawn(config.trust.clone().watch());
+    tasks.spawn(follow_directory_time(shards.clone(), records.clone()));
 
     // Records are copied between the nodes.
     if config.fill_every_ms > 0 {
@@ -138,6 +143,26 @@ pub(super) fn spawn(
     ));
     tasks.spawn(watch_disk(counters, context.queries.vitals().clone()));
     (tasks, rejection_receiver)
+}
+
+/// Keeps the time of an idle directory current, and passes the time for retention to the record store.
+async fn follow_directory_time(shards: ShardRouter, records: RecordStore) {
+    loop {
+        next_poll(Duration::from_secs(1)).await;
+        let read =
+            |it: &Directory| (it.needs_heartbeat(now_ms()), it.retention_time_ms(it.now_ms()));
+        let Some((is_idle, retention_ms)) = shards.queries().read_local_directory(read).await
+        else {
+            continue;
+        };
+
+        records.set_retention_time(retention_ms);
+        if is_idle && shards.queries().read_directory_as_leader(|_| ()).await.is_ok() {
+            // After a failure, the next round tries again.
+            let heartbeat = directory_entry::Kind::AdvanceClock(AdvanceClock {});
+            let _ = shards.propose(heartbeat, ELECTION_WAIT).await;
+        }
+    }
 }
 
 /// Periodically stores the mean duration of Raft log flushes, by which the placement scheduler

@@ -40,6 +40,7 @@ use crate::{
     monotonic_clock::now_us,
     node_config::NodeConfig,
     node_startup::{OpenedDataDirectory, random_u64},
+    node_vitals::DISK_STALL,
     resource_limits::{self, ResourceLimit},
     shard_actor_map::ShardActorMap,
     state_machine::ShardStateMachine,
@@ -246,6 +247,7 @@ fn load_cores(
             hosts: hosts as u32,
             snapshot_entries: config.snapshot_entries,
             snapshot_bytes: usize::try_from(config.snapshot_bytes).unwrap_or(usize::MAX),
+            disk_stall_ticks: (DISK_STALL.as_millis() as u64).div_ceil(config.tick_ms.max(1)),
             ..RaftHostConfig::new(own_node)
         });
         for row in replicas.iter().filter(|row| ShardActorMap::index(row.shard, hosts) == index) {

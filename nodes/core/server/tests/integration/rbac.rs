@@ -472,6 +472,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ),
     ("[Check the installation]", &["Doctor/RunChecks"]),
     ("Recover a quarantined tenant", &["Cluster/RecoverTenant"]),
+    ("Confirm or repair the cluster's time", &["Cluster/ConfirmClock", "Cluster/RepairClock"]),
     ("Log in to the [embedded phone]", &["Desk/CreateEmbedSession"]),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
     ("Reset a user's password", &["Desk/SetPassword"]),

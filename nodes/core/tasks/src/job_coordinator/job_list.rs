@@ -41,12 +41,14 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
         add(Kind::MessageCleanup, None, periods.finish());
     }
 
+    // A new revision starts a round, so deletions follow as soon as an admin confirms skipped time.
+    let skipped_ms = directory.skipped_ms(directory.now_ms());
     for (tenant, days) in history_retention_days(directory) {
-        add(Kind::HistoryRetention, Some(tenant), days.into());
+        add(Kind::HistoryRetention, Some(tenant), u64::from(days) ^ skipped_ms);
     }
     for (tenant, row) in directory.recording_keys() {
         let policy = config::retention_policy(documents, tenant.wire_name());
-        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]));
+        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]) ^ skipped_ms);
         if row.keys.len() > 1 {
             add(Kind::RecordingKeyRotation, Some(tenant), key_revision(&row.keys));
         }

@@ -79,7 +79,10 @@ impl JobCoordinator {
         task: WebhookTask,
     ) -> Result<Option<WebhookTask>, WorkerTaskError> {
         let Some(webhook_task::Operation::Deliver(requested)) = task.operation else {
-            let cleanup = self.read(job, |directory, _| Some(existing_webhooks(directory))).await;
+            // After a jump, the clean-up would give up all pending events as too old.
+            let is_steady = |it: &Directory| it.skipped_ms(now_us() / 1_000) == 0;
+            let cleanup =
+                self.read(job, move |it, _| is_steady(it).then(|| existing_webhooks(it))).await;
             let operation = cleanup.map(webhook_task::Operation::CleanUp);
             return Ok(operation.map(|it| WebhookTask { webhook: None, operation: Some(it) }));
         };
@@ -96,22 +99,22 @@ fn history_expiry(directory: &Directory, job: &ScheduledJob) -> Option<ExpireHis
     let tenant = job_list::tenant_of(job)?;
     let (_, days) = job_list::history_retention_days(directory).find(|it| it.0 == tenant)?;
     Some(ExpireHistoryTask {
-        before_ms_by_tenant: [(job.tenant.clone(), days_ago_ms(days))].into(),
+        before_ms_by_tenant: [(job.tenant.clone(), days_ago_ms(directory, days))].into(),
     })
 }
 
 /// Conversations expire with the history.
 fn message_cleanup(directory: &Directory) -> ConversationTask {
     let periods = job_list::history_retention_days(directory);
-    let limits =
-        periods.map(|(tenant, days)| (tenant.display_name().to_owned(), days_ago_ms(days)));
+    let limits = periods
+        .map(|(tenant, days)| (tenant.display_name().to_owned(), days_ago_ms(directory, days)));
     let cleanup = MessageCleanup { before_ms_by_tenant: limits.collect() };
     let operation = Some(conversation_task::Operation::CleanUp(cleanup));
     ConversationTask { operation, ..ConversationTask::default() }
 }
 
-fn days_ago_ms(days: u32) -> u64 {
-    (now_us() / 1_000).saturating_sub(u64::from(days) * DAY_MS)
+fn days_ago_ms(directory: &Directory, days: u32) -> u64 {
+    directory.retention_time_ms(now_us() / 1_000).saturating_sub(u64::from(days) * DAY_MS)
 }
 
 fn recording_task(
@@ -132,9 +135,13 @@ fn recording_task(
         return None;
     }
 
+    let now_ms = match job.kind() {
+        ScheduledJobKind::RecordingRetention => directory.retention_time_ms(now_us() / 1_000),
+        _ => now_us() / 1_000,
+    };
     let mut operation = requested.operation?;
     if let recording_task::Operation::Expire(batch) = &mut operation {
-        let policy = directory.retention_policy(name, now_us() / 1_000);
+        let policy = directory.retention_policy(name, now_ms);
         let rules = config::recording_expiry(directory.document_store(), name.wire_name(), &policy);
         *batch = RecordingExpiry { cursor: std::mem::take(&mut batch.cursor), ..rules };
     }
@@ -142,6 +149,7 @@ fn recording_task(
     Some(RecordingTask {
         operation: Some(operation),
         keeps_codec: keeps_codec(directory, name),
+        now_ms,
         ..task_for(&tenant, subscriptions)
     })
 }

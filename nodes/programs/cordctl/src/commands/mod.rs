@@ -15,6 +15,7 @@ pub(crate) mod backup_command;
 pub(crate) mod call_command;
 mod call_trace;
 pub(crate) mod campaign_command;
+pub(crate) mod clock_command;
 pub(crate) mod cluster_readiness;
 mod config_files;
 pub(crate) mod config_history_command;

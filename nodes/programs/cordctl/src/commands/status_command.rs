@@ -52,8 +52,8 @@ use crate::{
 /// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
 ///   the `nodes` that have quarantined it and the `command` that panicked.
 ///
-/// - `faults`: Present only if a node's disk is stalled, a node's clock is wrong, or a tenant's time
-///   is in the future. Each entry is a sentence.
+/// - `faults`: Present only if a node's disk is stalled, a node's clock is wrong, or the cluster's time
+///   has jumped or is in the future. Each entry is a sentence.
 ///
 /// - `dependencies`: The health of the external systems, worst first. Each entry has its `kind`,
 ///   `tenant` and `name`, the `state` (`up`, `degraded`, `down` or `unknown`), the latest `error`,

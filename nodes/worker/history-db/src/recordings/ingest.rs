@@ -159,7 +159,8 @@ async fn store_tenant(
         stored.push(RecordingWrite { record, teams, may_exist: known.contains_key(&id) });
         if may_assemble {
             let due_ms = match is_end(record) {
-                true => stored_ms(record.ended_at_ms) + LAST_CHUNK_DELAY_MS,
+                // A tenant's time can be in the future.
+                true => stored_ms(record.ended_at_ms).min(system_time_ms()) + LAST_CHUNK_DELAY_MS,
                 false => stored_ms(record.started_at_ms) + Job::ACTIVE_CALL_INTERVAL_MS,
             };
             new_jobs.push(NewJob::for_chunks(id, JobKind::Assemble, due_ms));

@@ -86,7 +86,7 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
         }
     }
     let may_be_uploading =
-        record.ended_at_ms > 0 && context.now_ms() < record.ended_at_ms + UPLOAD_GRACE_MS;
+        record.ended_at_ms > 0 && context.now_ms().abs_diff(record.ended_at_ms) < UPLOAD_GRACE_MS;
     if may_be_uploading && listing.lacks_last_chunk() {
         return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
     }

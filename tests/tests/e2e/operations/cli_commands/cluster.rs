@@ -5,6 +5,8 @@ use super::*;
 pub(super) fn manage_cluster(cli: &Cli) -> anyhow::Result<()> {
     let version = cli.expect("upgrade status", json!({ "can_finish": false }))?["rules"].clone();
     cli.expect("upgrade finish", json!({ "rules": version }))?;
+    cli.expect("clock confirm", json!([]))?;
+    cli.expect("clock repair", json!([]))?;
     cli.run("gateway drain g1")?;
     cli.wait("gateway list", json!([{ "id": "g1", "draining": true }]))?;
     cli.run("shard add --wait")?;

@@ -18,6 +18,7 @@ use crate::router_state::agent_snapshot_format::SavedAgentReadyOrder;
 use crate::slab_table::{AgentKey, QueueKey, SlabKey};
 use crate::snapshot_encoding::{Corrupt, Result, SnapshotValue};
 use crate::state_machine_output::{CallOutcome, CallRecord};
+use crate::time_shift::{ShiftTimes, TimeShift};
 
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub(crate) enum SavedCallState {
@@ -56,25 +57,45 @@ pub(crate) enum SavedCallState {
     Originating(SavedOrigination),
 }
 
+impl ShiftTimes for SavedCallState {
+    fn shift_times(&mut self, shift: TimeShift) {
+        match self {
+            Self::WaitingV1(it) | Self::OfferedV1(it) | Self::TalkingV1(it) => {
+                it.shift_times(shift)
+            }
+            Self::Ended(it) => it.shift_times(shift),
+            Self::ExternalRouting(it) => it.shift_times(shift),
+            Self::Ringing(it) => it.shift_times(shift),
+            Self::CallingBack(it) => it.shift_times(shift),
+            Self::Transferring(it) => it.shift_times(shift),
+            Self::Connected(it) => it.shift_times(shift),
+            Self::Dialling(it) => it.shift_times(shift),
+            Self::Originating(it) => it.shift_times(shift),
+            Self::FinalPrompt(until) => shift.time(until),
+            Self::Queued(()) | Self::InFlow(()) => {}
+        }
+    }
+}
+
 message! {
     SavedRoutingRequest {
         request_id: uint64 = 1,
-        until: uint64 = 2,
+        until: uint64 = 2 as time,
     }
 
     SavedCallbackAttempt {
         agent: uint32 = 1,
         leg: uint32 = 2,
         queue: uint32 = 3,
-        until: uint64 = 4,
+        until: uint64 = 4 as time,
     }
 
     /// The fields of a CDR that cannot be derived from its call.
     SavedCallRecord {
         queue: string = 1,
         agent: string = 2,
-        answered_ms: uint64 = 3,
-        ended_ms: uint64 = 4,
+        answered_ms: uint64 = 3 as time,
+        ended_ms: uint64 = 4 as time,
         outcome: int32 = 5,
         ended_by: string = 6,
         gateway: string = 7,
@@ -201,7 +222,7 @@ fn restore_record(record: SavedCallRecord, call: &SavedCall) -> Result<CallRecor
 stored! {
     Origination as SavedOrigination {
         legs: repeated uint32 = 1,
-        until: uint64 = 2,
+        until: uint64 = 2 as time,
         auto_answer: bool = 3,
     }
 }
@@ -211,8 +232,8 @@ stored! {
         ringing: repeated message<SavedRingingLeg> = 1,
     }
     save(row) {
-        since: uint64 = 2 => row.terms.since,
-        until: uint64 = 3 => row.terms.until,
+        since: uint64 = 2 as time => row.terms.since,
+        until: uint64 = 3 as time => row.terms.until,
         step: uint32 = 4 => row.terms.step.save(),
         tried: repeated uint32 = 5 => row.terms.tried.save(),
         queue: uint32 = 6 => row.terms.queue.save(),
@@ -249,8 +270,8 @@ stored! {
     PendingTransfer as SavedTransfer {
         kind: uint32 = 1,
         return_to: optional uint32 = 2,
-        until: uint64 = 4,
-        since: uint64 = 5,
+        until: uint64 = 4 as time,
+        since: uint64 = 5 as time,
         remaining_targets: repeated message<SavedTransferTarget> = 6,
     }
     save(row) {
@@ -266,8 +287,8 @@ stored_enum!(TransferKind { Blind, Forward, Overflow, Dialled } else "invalid ca
 
 stored! {
     Conversation as SavedConversation {
-        since: uint64 = 2,
-        held_since: optional uint64 = 3,
+        since: uint64 = 2 as time,
+        held_since: optional uint64 = 3 as time,
         hold_ms: uint64 = 4,
         ring_ms: uint64 = 5,
         consultation: optional message<SavedConsultation> = 7,
@@ -275,7 +296,7 @@ stored! {
     save(row) {
         party: optional message<SavedCallParty> = 1 => Some(save_party(&row.party, row.leg)),
         star_code: string = 6 => row.star_code.typed.clone(),
-        last_key_at: uint64 = 8 => row.star_code.last_key_at, // Since cluster version 14.
+        last_key_at: uint64 = 8 as time => row.star_code.last_key_at, // Since cluster version 14.
     }
     restore(saved) {
         party: restore_party(saved.party.as_ref().ok_or(Corrupt("invalid call party"))?),
@@ -287,7 +308,7 @@ stored! {
 stored! {
     Consultation as SavedConsultation {
         legs: repeated uint32 = 2,
-        since: uint64 = 5,
+        since: uint64 = 5 as time,
     }
     save(row) {
         party: optional message<SavedCallParty> = 1 => Some(save_party(&row.party, 0)),
@@ -298,7 +319,7 @@ stored! {
             ConsultationStage::Conference => 3,
             ConsultationStage::BothHeld => 4, // Since cluster version 15.
         },
-        until: uint64 = 4 => match row.stage {
+        until: uint64 = 4 as time => match row.stage {
             ConsultationStage::Ringing { until } => until,
             _ => 0,
         },
@@ -368,6 +389,6 @@ message! {
         sort_key: required message<SavedAgentReadyOrder> = 2,
         agent: uint32 = 3,
         leg: uint32 = 4,
-        since: uint64 = 5,
+        since: uint64 = 5 as time,
     }
 }

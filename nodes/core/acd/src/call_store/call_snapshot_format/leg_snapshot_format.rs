@@ -183,3 +183,5 @@ fn restore_dial(target: String, options: Option<SavedInviteOptions>) -> DesiredL
         caller_id: caller_id.map(Into::into),
     }
 }
+
+impl crate::time_shift::ShiftTimes for SavedLegState {}

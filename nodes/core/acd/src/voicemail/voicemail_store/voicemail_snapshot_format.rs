@@ -90,7 +90,7 @@ stored! {
         language: string = 16, // Since cluster version 14.
         stage: uint32 = 5,
         number: uint32 = 6,
-        at: uint64 = 7,
+        at: uint64 = 7 as time,
         tries: uint32 = 8,
         segments: repeated message<SavedVoicemailSegment> = 9,
     }

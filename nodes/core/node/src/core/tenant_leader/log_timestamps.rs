@@ -62,6 +62,11 @@ impl LogTimestampClock {
         self.ahead_us = self.ahead_us.max(0);
     }
 
+    /// Returns to the node's clock at once if log time is ahead, for a `RepairTime` command.
+    pub(super) fn set_back(&mut self) {
+        self.ahead_us = self.ahead_us.min(0);
+    }
+
     /// Reverts `release`, so that log time lags behind system time again. Call it if the `TakeLead`
     /// command that was to apply the time jump was refused.
     pub(super) fn undo_release(&mut self) {

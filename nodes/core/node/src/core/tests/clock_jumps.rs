@@ -1,6 +1,6 @@
 //! Tests of clock jumps on a leader, and of taking over from a leader whose clock was wrong.
 
-use proto::v1::{CommandId, LogInAgent, MakeAgentReady, command};
+use proto::v1::{CommandId, LogInAgent, MakeAgentReady, RepairTime, SetClusterVersion, command};
 
 use super::{
     GATEWAY, INCARNATION, configured_cluster,
@@ -199,4 +199,55 @@ fn leader_keeps_working_after_its_clock_is_set_back() {
     // No gateway has reconnected, and its lease runs on the corrected clock.
     cluster.run_ms(4_000);
     assert!(!cluster.gateway_is_up(GATEWAY));
+}
+
+/// Returns a cluster with a ringing call, whose log time is ahead of every clock.
+fn ringing_in_the_future() -> InMemoryCluster {
+    let (mut cluster, _) = ringing();
+    let version = acd::LATEST_VERSION;
+    cluster.submit_accepted(command::Kind::SetRules(SetClusterVersion { version }));
+    cluster.jump_clock_ms(cluster.leader(), JUMP_MS);
+    cluster.run_ms(200);
+    cluster.set_clock_back_ms(cluster.leader(), JUMP_MS);
+    cluster.run_ms(200);
+    cluster.watch(2, GATEWAY, INCARNATION);
+    cluster.run_ms(200);
+    cluster
+}
+
+fn submit_repair(cluster: &mut InMemoryCluster) {
+    let repair = command::Kind::RepairTime(RepairTime {});
+    cluster.submit(5, submission(CommandId { sender: 9, number: 1 }, repair));
+    cluster.drain_only(cluster.leader());
+}
+
+fn assert_ring_time_is_kept(cluster: &mut InMemoryCluster) {
+    cluster.run_ms(RING_MS - 4_000);
+    assert!(is_ringing(cluster));
+    cluster.run_ms(6_000);
+    assert!(!is_ringing(cluster));
+    cluster.assert_replicas_agree();
+}
+
+#[test]
+fn commands_after_a_repair_do_not_move_the_time_ahead_again() {
+    let mut cluster = ringing_in_the_future();
+    let wrong_ms = cluster.shard_now_ms();
+    submit_repair(&mut cluster);
+    cluster.submit(6, submission(CommandId { sender: 9, number: 2 }, offer(0xc2)));
+    cluster.run_ms(200);
+    assert!((5..7).all(|client| accepted(&cluster.outcomes(client))));
+    assert!(cluster.shard_now_ms().abs_diff(wrong_ms - JUMP_MS) < 1_000);
+    assert_ring_time_is_kept(&mut cluster);
+}
+
+#[test]
+fn refused_repair_stops_no_timer() {
+    let mut cluster = ringing_in_the_future();
+    cluster.stall_leadership_transfer();
+    submit_repair(&mut cluster);
+    cluster.run_ms(100);
+    cluster.heal();
+    assert!(!accepted(&cluster.outcomes(5)));
+    assert_ring_time_is_kept(&mut cluster);
 }

@@ -136,6 +136,18 @@ impl Cluster for FakeNode {
     ) -> RpcResult<RecoverTenantReply> {
         Ok(Response::new(RecoverTenantReply::default()))
     }
+    async fn confirm_clock(
+        &self,
+        _: Request<proto::v1::ConfirmClockRequest>,
+    ) -> RpcResult<proto::v1::ClockChangeReply> {
+        Ok(Response::new(Default::default()))
+    }
+    async fn repair_clock(
+        &self,
+        _: Request<proto::v1::RepairClockRequest>,
+    ) -> RpcResult<proto::v1::ClockChangeReply> {
+        Ok(Response::new(Default::default()))
+    }
     async fn detach_database(
         &self,
         _: Request<proto::v1::DetachDatabaseRequest>,
