@@ -106,9 +106,16 @@ pub enum Mutant {
     /// After a rewind, the database leases contacts before the records of their earlier calls are
     /// stored again, as it does in cluster version 14.
     AttemptsLostInRewind,
+    /// A leader never notices that its disk is stalled.
+    StalledLeaderStays,
+    /// A node follows its own machine's clock, whatever the other nodes say.
+    OwnClockTrusted,
 }
 
 impl Mutant {
+    /// The deliberate bugs that show only in a scenario with faulty machines.
+    pub const MACHINE: [Self; 2] = [Self::StalledLeaderStays, Self::OwnClockTrusted];
+
     /// The deliberate bugs that show only in a scenario with campaigns.
     pub const CAMPAIGN: [Self; 6] = [
         Self::UnknownAttemptRetried,
@@ -182,6 +189,8 @@ impl Mutant {
             Self::PermitOutlivesHours => Some(Invariant::CallingHours),
             Self::PermitsNotRevoked | Self::DoNotCallLostInRewind => Some(Invariant::DoNotCall),
             Self::StopLostInRewind => Some(Invariant::CampaignStopped),
+            Self::StalledLeaderStays => Some(Invariant::StalledLeader),
+            Self::OwnClockTrusted => Some(Invariant::TrueTime),
             _ => None,
         }
     }
@@ -189,7 +198,8 @@ impl Mutant {
     /// Looks up a mutant by its variant name, ignoring case.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
-        let mut all = Self::ALL.into_iter().chain(Self::RECORDING).chain(Self::CAMPAIGN);
+        let mut all =
+            Self::ALL.into_iter().chain(Self::RECORDING).chain(Self::CAMPAIGN).chain(Self::MACHINE);
         all.find(|mutant| format!("{mutant:?}").eq_ignore_ascii_case(name))
     }
 }

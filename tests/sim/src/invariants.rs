@@ -82,6 +82,10 @@ pub enum Invariant {
     CampaignStopped = 33,
     /// Each stored message of a customer belongs to exactly one contact.
     MessageRoutedOnce = 34,
+    /// A leader whose disk is stalled steps down.
+    StalledLeader = 35,
+    /// One wrong clock moves no log time ahead, and no node follows it while the others can be reached.
+    TrueTime = 36,
 }
 
 impl Invariant {
@@ -145,6 +149,8 @@ impl Invariant {
             Self::CallingHours => "no contact is dialled outside the calling hours",
             Self::DoNotCall => "no number is dialled after its acknowledged do-not-call entry",
             Self::CampaignStopped => "a stopped campaign dials nobody",
+            Self::StalledLeader => "a leader whose disk is stalled steps down",
+            Self::TrueTime => "one wrong clock does not change the cluster's time",
             Self::MessageRoutedOnce => "each stored message belongs to exactly one contact",
             Self::IvrSteps => {
                 "IVR steps follow from prompts, DTMF digits and timeouts, and a call is in only one flow or queue"

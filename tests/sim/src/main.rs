@@ -29,6 +29,9 @@ struct SimulatorArgs {
     /// Run chat, SMS and e-mail conversations in place of most calls.
     #[arg(long, conflicts_with = "campaigns")]
     conversations: bool,
+    /// Stall disks, and give one machine a wrong clock.
+    #[arg(long)]
+    faulty_machines: bool,
     /// Print the full event trace of each run, whether it passes or fails. Implies --no-shrink.
     #[arg(long, alias = "story")]
     trace: bool,
@@ -149,12 +152,17 @@ fn report_failure(
         (_, true) => " --conversations",
         _ => "",
     };
+    let machines = if args.faulty_machines { " --faulty-machines" } else { "" };
     let mutant = mutant.map(|mutant| format!(" --mutant {mutant:?}")).unwrap_or_default();
-    println!("\nreplay: cargo run -p sim -- --seed {}{long}{mode}{mutant}", scenario.seed);
+    println!(
+        "\nreplay: cargo run -p sim -- --seed {}{long}{mode}{machines}{mutant}",
+        scenario.seed
+    );
 }
 
 fn generate(args: &SimulatorArgs, seed: u64, length: SimulationLength) -> SimulationScenario {
     let scenario = SimulationScenario::generate(seed, length);
+    let scenario = if args.faulty_machines { scenario.with_faulty_machines() } else { scenario };
     match (args.campaigns, args.conversations) {
         (true, _) => scenario.with_campaigns(),
         (_, true) => scenario.with_conversations(),

@@ -7,9 +7,10 @@ use cluster::{
     MemoryRaftStore, PersistedWriteBatch, RaftHost, RaftHostConfig, RaftStore as _, RaftWriteBatch,
 };
 use node::{
+    clock_monitor::clock_agreement::{PeerClock, judge},
     cluster_members::ClusterMembers,
     core::{ShardCore, ShardIoEffects, TenantLeaderLimits},
-    monotonic_clock,
+    monotonic_clock::{self, SLEW_US_MAX, TOLERANCE_US, difference_us},
     tenant_placement::TenantPlacement,
 };
 
@@ -42,7 +43,15 @@ pub(crate) struct SimulatedNode {
     pub(crate) slow_until_us: Micros,
     writing: Vec<PersistedWriteBatch>,
     batches: u64,
-    /// Offset of the node's system clock from virtual time, in microseconds.
+    /// The scheduled fault that stalls the disk.
+    pub(crate) disk_stall: Option<usize>,
+    /// Since when the node has led a shard whose entries its stalled disk cannot store.
+    pub(crate) blocks_shard_since_us: Option<Micros>,
+    /// How far the machine's clock is from virtual time.
+    pub(crate) clock_error_us: i64,
+    /// Whether a majority has confirmed the node's time, or `None` until another node has answered.
+    is_clock_confirmed: Option<bool>,
+    /// Offset from virtual time of the time that the node follows, in microseconds.
     offset_us: i64,
     local_us: u64,
     read_at_us: Micros,
@@ -69,6 +78,10 @@ impl SimulatedNode {
             slow_until_us: 0,
             writing: Vec::new(),
             batches: 0,
+            disk_stall: None,
+            blocks_shard_since_us: None,
+            clock_error_us: 0,
+            is_clock_confirmed: None,
             offset_us: 0,
             local_us: START_UNIX_US,
             read_at_us: 0,
@@ -135,11 +148,14 @@ impl SimulatedNode {
         let peers: Vec<_> =
             (1..=nodes).map(|number| format!("n{number}=10.0.0.{number}:7000")).collect();
         let members = ClusterMembers::parse(&peers).map_err(|error| error.to_string())?;
-        let config = RaftHostConfig {
+        let mut config = RaftHostConfig {
             snapshot_entries: 60,
             entries_kept: 12,
             ..RaftHostConfig::new(self.index as u64 + 1)
         };
+        if self.mutant == Some(Mutant::StalledLeaderStays) {
+            config.disk_stall_ticks = u64::MAX;
+        }
         let mut host = RaftHost::new(config);
         for shard in SHARDS {
             let recovered = self.store.recover(shard).map_err(|error| error.to_string())?;
@@ -155,7 +171,7 @@ impl SimulatedNode {
         let limits = TenantLeaderLimits { lease_us: LEASE_US, ..TenantLeaderLimits::default() };
         let sender = 0xa000_0000 + (self.index as u64) * 0x1_0000 + self.incarnation;
         let mut core = ShardCore::new(host, members, sender, limits);
-        (self.local_us, self.read_at_us) = (self.system_us(now_us), now_us);
+        (self.local_us, self.read_at_us) = (self.target_us(now_us), now_us);
         core.set_now(self.local_us);
         core.set_placement(self.placements.clone());
         self.core = Some(core);
@@ -183,15 +199,59 @@ impl SimulatedNode {
         self.offset_us += by_us;
     }
 
-    const fn system_us(&self, now_us: Micros) -> u64 {
+    /// Makes a node that has just started use its machine's clock, which nobody has checked.
+    pub(crate) fn start_from_system_clock(&mut self, now_us: Micros) {
+        self.offset_us = self.clock_error_us;
+        self.local_us = self.target_us(now_us);
+        self.is_clock_confirmed = None;
+        if let Some(core) = self.core(now_us) {
+            core.set_clock_checked(false);
+        }
+    }
+
+    pub(crate) const fn is_clock_checked(&self) -> bool {
+        self.is_clock_confirmed.is_some()
+    }
+
+    /// Returns this node's clocks, as seen by a node whose time is `reader_us`.
+    pub(crate) fn read_clocks(&mut self, now_us: Micros, reader_us: u64) -> PeerClock {
+        PeerClock {
+            system_us: difference_us(START_UNIX_US + now_us, reader_us) + self.clock_error_us,
+            node_us: difference_us(self.local_us(now_us), reader_us),
+            is_confirmed: self.is_clock_confirmed == Some(true),
+        }
+    }
+
+    /// Corrects the node's time as its clock monitor would, with the real rule of agreement.
+    pub(crate) fn compare_clocks(&mut self, now_us: Micros, peers: &[PeerClock]) {
+        let local_us = self.local_us(now_us);
+        let own = self.read_clocks(now_us, local_us);
+        let mut verdict = judge(own.system_us, own.is_confirmed, peers);
+        if self.mutant == Some(Mutant::OwnClockTrusted) {
+            verdict.correction_us = own.system_us;
+        }
+
+        self.offset_us = difference_us(local_us, START_UNIX_US + now_us) + verdict.correction_us;
+        let slew_us_max = if self.is_clock_checked() { SLEW_US_MAX } else { TOLERANCE_US };
+        if verdict.correction_us.unsigned_abs() > slew_us_max {
+            self.local_us = self.target_us(now_us);
+        }
+
+        if self.is_clock_checked() || !peers.is_empty() {
+            self.is_clock_confirmed = Some(verdict.is_confirmed);
+            self.core(now_us).into_iter().for_each(|core| core.set_clock_checked(true));
+        }
+    }
+
+    const fn target_us(&self, now_us: Micros) -> u64 {
         (START_UNIX_US + now_us).saturating_add_signed(self.offset_us)
     }
 
     /// Updates and returns the node's monotonic clock, in microseconds. As on a real node, this
-    /// clock is slewed towards the node's system clock.
+    /// clock is slewed towards the time that the node follows.
     pub(crate) fn local_us(&mut self, now_us: Micros) -> u64 {
         let passed_us = now_us - self.read_at_us;
-        self.local_us = monotonic_clock::slew(self.local_us, passed_us, self.system_us(now_us));
+        self.local_us = monotonic_clock::slew(self.local_us, passed_us, self.target_us(now_us));
         self.read_at_us = now_us;
         self.local_us
     }

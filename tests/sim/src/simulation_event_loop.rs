@@ -7,6 +7,7 @@ mod campaign_simulation;
 mod cluster_invariant_monitor;
 mod conversation_simulation;
 mod fault_injection;
+mod faulty_machines;
 mod gateway_events;
 mod node_events;
 mod tenant_move_requests;

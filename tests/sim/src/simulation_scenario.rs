@@ -5,6 +5,7 @@ mod campaign_generator;
 mod config_generator;
 pub(crate) mod conversation_generator;
 pub(crate) mod ivr_flow_generator;
+mod machine_fault_generator;
 mod scenario_generator;
 
 use std::ops::Range;
@@ -141,10 +142,14 @@ pub enum FaultKind {
     /// The network between nodes drops the given percentage of messages, and delays or duplicates
     /// some of the rest.
     PacketLoss(u32),
-    /// A node's clock jumps by this many milliseconds.
+    /// The time that a node works with jumps by this many milliseconds.
     SetClock(usize, i64),
     /// A node's disk syncs are slow.
     SlowDisk(usize),
+    /// A node's disk finishes no sync.
+    StallDisk(usize),
+    /// The system clock of one node's machine is off by this many milliseconds, also if the node restarts.
+    WrongClock(usize, i64),
     /// A gateway crashes and restarts with no memory of its calls.
     CrashGateway(usize),
     /// All gateways crash at once, which leaves every call without a gateway until they restart.
@@ -203,6 +208,8 @@ impl FaultKind {
             Self::PacketLoss(_) => "packet loss",
             Self::SetClock(..) => "clock jump",
             Self::SlowDisk(_) => "slow disk",
+            Self::StallDisk(_) => "stalled disk",
+            Self::WrongClock(..) => "wrong clock",
             Self::CrashGateway(_) => "gateway crash",
             Self::CrashAllGateways => "crash of all gateways",
             Self::PauseGateway(_) => "gateway pause",
@@ -248,6 +255,18 @@ impl SimulationScenario {
     pub fn with_conversations(mut self) -> Self {
         conversation_generator::add_conversations(&mut self);
         self
+    }
+
+    /// Lets disks stall, and gives one machine a wrong clock. The nodes then compare their clocks.
+    #[must_use]
+    pub fn with_faulty_machines(mut self) -> Self {
+        machine_fault_generator::add_machine_faults(&mut self);
+        self
+    }
+
+    /// Returns whether a system clock is ever wrong.
+    pub(crate) fn has_wrong_clock(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault.kind, FaultKind::WrongClock(..)))
     }
 
     /// Returns whether the configuration has inboxes.

@@ -254,7 +254,9 @@ impl SimulatedSystem {
             self.check_replicas()?;
         }
         let is_healthy = self.network.is_healthy()
-            && self.nodes.iter().all(|node| node.is_running() && node.slow_until_us == 0);
+            && self.nodes.iter().all(|node| {
+                node.is_running() && node.slow_until_us == 0 && node.disk_stall.is_none()
+            });
         if !is_healthy {
             self.monitor.mark_unhealthy(self.now_us);
         }
@@ -274,6 +276,7 @@ impl SimulatedSystem {
             self.monitor.unhealthy_us = self.now_us;
         }
         let has_recovered = self.now_us > self.monitor.unhealthy_us + RECOVERY_US;
+        self.check_machines(has_recovered)?;
         self.check_captures(has_recovered)?;
         if has_recovered { self.check_liveness() } else { Ok(()) }
     }

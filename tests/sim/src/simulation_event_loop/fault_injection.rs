@@ -213,6 +213,8 @@ impl SimulatedSystem {
                 self.nodes[node].slow_until_us = Micros::MAX;
                 self.faults.slow.insert(node, number);
             }
+            FaultKind::StallDisk(node) => self.nodes[node].disk_stall = Some(number),
+            FaultKind::WrongClock(node, by_ms) => self.nodes[node].clock_error_us = by_ms * 1_000,
             FaultKind::CrashGateway(gateway) => self.kill_gateway(gateway),
             FaultKind::CrashAllGateways => {
                 (0..self.scenario.gateways).for_each(|gateway| self.kill_gateway(gateway))
@@ -244,6 +246,7 @@ impl SimulatedSystem {
                 | FaultKind::PowerCut
                 | FaultKind::Pause(_)
                 | FaultKind::SetClock(..)
+                | FaultKind::WrongClock(..)
                 | FaultKind::CrashGateway(_)
                 | FaultKind::CrashAllGateways
                 | FaultKind::PauseGateway(_)
@@ -341,7 +344,9 @@ impl SimulatedSystem {
             return Ok(());
         }
         let kind = self.scenario.faults[number].kind.clone();
-        if matches!(kind, FaultKind::SlowDisk(_)) && !self.faults.happened[number] {
+        if matches!(kind, FaultKind::SlowDisk(_) | FaultKind::StallDisk(_))
+            && !self.faults.happened[number]
+        {
             // The slow disk has not affected anything yet, because an idle cluster writes nothing.
             // Force a write by draining the extra gateway that carries no calls, and keep the fault
             // active a little longer.
@@ -366,6 +371,11 @@ impl SimulatedSystem {
             FaultKind::SlowDisk(node) => {
                 self.nodes[node].slow_until_us = 0;
             }
+            FaultKind::StallDisk(node) => {
+                self.nodes[node].disk_stall = None;
+                self.flush(node);
+            }
+            FaultKind::WrongClock(node, _) => self.nodes[node].clock_error_us = 0,
             FaultKind::CrashGateway(gateway) => self.start_gateway(gateway),
             FaultKind::CrashAllGateways => {
                 (0..self.scenario.gateways).for_each(|gateway| self.start_gateway(gateway))

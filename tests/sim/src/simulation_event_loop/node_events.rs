@@ -20,6 +20,9 @@ impl SimulatedSystem {
         self.nodes[node_index]
             .start(self.now_us, nodes)
             .map_err(|error| (Invariant::NoPanic, error))?;
+        if self.scenario.has_wrong_clock() {
+            self.nodes[node_index].start_from_system_clock(self.now_us);
+        }
         self.monitor.record_start(node_index, self.now_us);
         let incarnation = self.nodes[node_index].incarnation;
         let phase_us = self.rng.u64(0..TICK_US);
@@ -52,6 +55,7 @@ impl SimulatedSystem {
         {
             return;
         }
+        self.compare_clocks(node_index);
         for (shard, is_quiesced) in self.nodes[node_index].tick(self.now_us) {
             let hosts_tenant = self.checker.hosting_shard() == Some(shard);
             self.statistics.quiescence[usize::from(!hosts_tenant)].count(is_quiesced);
@@ -99,6 +103,10 @@ impl SimulatedSystem {
         }
         if let Some(fault) = fault {
             self.faults.happened(fault);
+        }
+        if let Some(stall) = self.nodes[node_index].disk_stall {
+            self.faults.happened(stall);
+            return Ok(());
         }
         self.nodes[node_index].complete_sync().map_err(|error| (Invariant::NoPanic, error))?;
         self.drain_node(node_index);
@@ -167,7 +175,7 @@ impl SimulatedSystem {
         }
     }
 
-    fn flush(&mut self, node_index: usize) {
+    pub(super) fn flush(&mut self, node_index: usize) {
         let slow = self.nodes[node_index].slow_until_us > self.now_us;
         let delay_us = match self.rng.u8(0..40) {
             _ if slow => self.rng.u64(60 * MILLI..700 * MILLI),

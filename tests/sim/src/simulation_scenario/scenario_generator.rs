@@ -170,6 +170,8 @@ fn faults(
             FaultKind::PauseGateway(_) | FaultKind::Drain(_) | FaultKind::CrashAllGateways => 0,
             FaultKind::PacketLoss(_) | FaultKind::SlowDisk(_) => between(rng, SECOND, 10 * SECOND),
             FaultKind::SetClock(..)
+            | FaultKind::StallDisk(_)
+            | FaultKind::WrongClock(..)
             | FaultKind::BreakStreams(_)
             | FaultKind::TransferLeadership
             | FaultKind::Configure(_)
@@ -253,6 +255,7 @@ fn affected_processes(kind: &FaultKind, nodes: usize, gateways: usize) -> Vec<us
         | FaultKind::BlockInbound(node)
         | FaultKind::BlockOutbound(node)
         | FaultKind::SlowDisk(node)
+        | FaultKind::StallDisk(node)
         | FaultKind::SetClock(node, _) => vec![*node],
         FaultKind::PowerCut => (0..nodes).collect(),
         FaultKind::IsolateGateway(gateway)
@@ -266,6 +269,6 @@ fn affected_processes(kind: &FaultKind, nodes: usize, gateways: usize) -> Vec<us
         // can then overlap them and hide their effect.
         FaultKind::PacketLoss(_) | FaultKind::TransferLeadership => (0..nodes).collect(),
         FaultKind::Configure(_) | FaultKind::ClearCall => vec![nodes + gateways - 1],
-        FaultKind::MoveTenant(_) => Vec::new(),
+        FaultKind::MoveTenant(_) | FaultKind::WrongClock(..) => Vec::new(),
     }
 }

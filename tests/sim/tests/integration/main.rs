@@ -4,6 +4,7 @@
 
 mod campaign_runs;
 mod conversation_runs;
+mod faulty_machine_runs;
 mod injected_bug_detection;
 mod random_seed_runs;
 mod sip_dialog_failover;
