@@ -1,12 +1,14 @@
-// A library for LD_PRELOAD that gives one process of a test cluster a stalled disk or a wrong clock.
+// A library for LD_PRELOAD that gives one process of a test cluster a stalled disk, a wrong clock or faulty DNS.
 //
-// A process with `--id n1` follows two files in $FAULTY_MACHINE_DIR. While `n1.stalled` exists, its fsync calls wait.
+// A process with `--id n1` follows files in $FAULTY_MACHINE_DIR. While `n1.stalled` exists, its fsync calls wait.
 // `n1.clock` holds the seconds that are added to its system clock. Its monotonic clock stays right.
+// `n1.dns` holds the seconds that getaddrinfo takes. If they are negative, it then finds no address.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +18,7 @@
 
 static char stall_file[PATH_MAX];
 static char clock_file[PATH_MAX];
+static char dns_file[PATH_MAX];
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
 
 __attribute__((constructor)) static void find_files(int argc, char **argv) {
@@ -24,6 +27,7 @@ __attribute__((constructor)) static void find_files(int argc, char **argv) {
     for (int i = 1; folder && i + 1 < argc; i++) {
         if (strcmp(argv[i], "--id") == 0) {
             snprintf(stall_file, sizeof stall_file, "%s/%s.stalled", folder, argv[i + 1]);
+            snprintf(dns_file, sizeof dns_file, "%s/%s.dns", folder, argv[i + 1]);
             snprintf(clock_file, sizeof clock_file, "%s/%s.clock", folder, argv[i + 1]);
         }
     }
@@ -51,4 +55,15 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     }
     errno = saved_errno;
     return 0;
+}
+
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **found) {
+    int seconds = 0;
+    FILE *file = fopen(dns_file, "re");
+    if (file) {
+        if (fscanf(file, "%d", &seconds) == 1) sleep(abs(seconds));
+        fclose(file);
+    }
+    __typeof__(getaddrinfo) *real_getaddrinfo = dlsym(RTLD_NEXT, "getaddrinfo");
+    return seconds < 0 ? EAI_NONAME : real_getaddrinfo(name, service, hints, found);
 }

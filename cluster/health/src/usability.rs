@@ -64,7 +64,7 @@ const fn needed_kinds(capability: WorkerCapability) -> &'static [DependencyKind]
         WorkerCapability::Smtp => &[Smtp],
         WorkerCapability::Tts => &[TextToSpeech],
         WorkerCapability::ObjectStore => &[VoicemailStore],
-        WorkerCapability::Recordings => &[RecordingStore, MasterKey],
+        WorkerCapability::Recordings | WorkerCapability::SmsSpool => &[RecordingStore, MasterKey],
         WorkerCapability::Stt => &[SpeechToText],
         WorkerCapability::Transcription => &[SpeechToText, RecordingStore, MasterKey],
         WorkerCapability::Basic

@@ -204,7 +204,12 @@ pub(crate) fn prepare_response(
         "Session" => {
             let mut session: Session = decode(&message)?;
             if let Some(turn) = &desk.turn {
-                turn.add_to(&mut session, SystemTime::now());
+                // The nodes agree on their time, but nothing checks this machine's clock.
+                let now = match session.at_ms {
+                    0 => SystemTime::now(),
+                    at_ms => SystemTime::UNIX_EPOCH + Duration::from_millis(at_ms),
+                };
+                turn.add_to(&mut session, now);
             }
             if !session.token.is_empty() {
                 desk.limits.add_issued_token(&session.token);

@@ -296,7 +296,12 @@ impl NodeConnectionPool {
                 Ok(Err(status)) if !is_retryable(status.code()) => return Err(status),
                 Ok(Err(status)) if status.source().is_none() => last_answer = Some(status),
                 Ok(Err(status)) => last_error = status,
-                Err(_) if grpc_request.is_mutating => return Err(unknown_outcome()),
+                Err(_) if grpc_request.is_mutating => {
+                    // The client's next attempt must not go to the same hung node.
+                    let next = (index + 1) % count;
+                    let _ = self.preferred.compare_exchange(index, next, Relaxed, Relaxed);
+                    return Err(unknown_outcome());
+                }
                 Err(_) => last_error = Status::unavailable("the request to the node timed out"),
             }
             if Instant::now() >= deadline {

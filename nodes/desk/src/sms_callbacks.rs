@@ -1,6 +1,6 @@
 //! Passes the callbacks of HTTP SMS providers to a node, which checks their key or signature.
 
-use std::{collections::HashMap, net::IpAddr};
+use std::{collections::HashMap, net::IpAddr, time::Duration};
 
 use axum::{
     body::{Body, to_bytes},
@@ -24,6 +24,8 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 const FIELDS_MAX: usize = 500;
 /// A longer path cannot be named in a document.
 const PATH_BYTES_MAX: usize = 800;
+/// A node may wait for the database before it uses the spool. Twilio waits 15 seconds.
+const NODE_TIMEOUT: Duration = Duration::from_secs(14);
 
 pub(crate) async fn handle(
     desk: &WebServerState,
@@ -92,7 +94,7 @@ async fn forward(
         browser: Some(address),
         metadata: Vec::new(),
     };
-    let result = match desk.nodes.send(&grpc_request).await {
+    let result = match desk.nodes.send_within(&grpc_request, Some(NODE_TIMEOUT)).await {
         Ok(response) => response.into_single_message().await.map(drop),
         Err(status) => Err(status),
     };

@@ -310,9 +310,17 @@ features! {
     InQueueFlowFailover = 15,
     /// A draining gateway gets a call back if the next gateway cannot reach one of its parties.
     DrainKeepsCalls = 16,
+    /// The callbacks of HTTP SMS providers wait in the recording store while the database is away.
+    SmsSpool = 16,
     /// Retention does not count a jump of log time until an admin confirms it, and an admin can set
     /// log time back.
     TimeRepair = 16,
+    /// A faulty gateway gets no new calls, and one that was lost restores its phones' registrations.
+    GatewayHealth = 16,
+    /// The directory stores the reports of lost data.
+    DataLosses = 16,
+    /// Audio without a record is a recording in quarantine.
+    RecordingQuarantine = 16,
 }
 
 impl Feature {

@@ -32,8 +32,9 @@ pub struct ClusterProcess {
     pub program: PathBuf,
     /// The environment of the next start.
     pub environment: BTreeMap<String, String>,
+    /// The command line of the next start.
+    pub arguments: Vec<String>,
     id: String,
-    arguments: Vec<String>,
     http: SocketAddr,
     log: PathBuf,
     state: ProcessState,

@@ -1,5 +1,7 @@
 //! Real and mock servers that a cluster or a phone talks to.
 
+pub mod dns_server;
+pub mod faulty_link;
 pub mod mail_servers;
 pub mod mock_crm;
 pub mod nat_router;

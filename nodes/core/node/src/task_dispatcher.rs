@@ -90,6 +90,8 @@ struct TaskDispatcherState {
     database: DatabaseAttachment,
     /// What the database held at this node's last check.
     database_contents: DatabaseContents,
+    /// The workers' latest count, which only the directory's leader has.
+    quarantined_audio: Vec<proto::v1::QuarantinedAudio>,
     /// The cluster version, or 0 until this node has caught up with the directory.
     cluster_version: u32,
     requests: RequestQueues,
@@ -288,7 +290,8 @@ impl TaskDispatcher {
         let mut state = self.state();
         state.last_id += 1;
         let (id, cluster_version) = (state.last_id, state.cluster_version);
-        let task = Task { id, timeout_ms, cluster_version, traceparent, ..task };
+        let task =
+            Task { id, timeout_ms, cluster_version, traceparent, sent_at_ms: now_ms(), ..task };
 
         let database_streams = match capability {
             WorkerCapability::Transcription => Some(state.transcription_streams()),

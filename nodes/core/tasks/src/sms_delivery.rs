@@ -2,15 +2,17 @@
 //!
 //! The outbox in the history database holds all state. Once a second, a worker polls the outbox of
 //! each tenant that uses SMS. The poll brings the providers' settings and secrets, and starts a
-//! session for each provider that has none. Buffered opt-outs are stored before each poll.
+//! session for each provider that has none. Replies that have waited for the database are stored
+//! beside the polls.
 
+mod inbound;
 mod opt_out_buffer;
 mod sms_tasks;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
 };
 
 use api_types::TenantName;
@@ -22,6 +24,7 @@ use proto::v1::{
     Country, HttpContext, Inbox, RevokePermits, SmsPoll, SmsProvider, SmsProviderConfig, SmsStatus,
     SmsTask, SmsTemplate, WebhookSubscription, command, sms_operation::Kind as Operation,
 };
+use tokio::task::JoinSet;
 
 pub use self::sms_tasks::{SmsTasks, SmsTenant};
 
@@ -29,10 +32,14 @@ pub use self::sms_tasks::{SmsTasks, SmsTenant};
 const REVOKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of numbers in one revocation.
 const REVOKED_NUMBERS_MAX: usize = 10_000;
+/// How often a tenant's spool is delivered. Even an empty one costs a request to the recording store.
+const SPOOL_INTERVAL: Duration = Duration::from_secs(2);
+/// The same for a tenant without an HTTP provider, whose spool has only what a deleted one has left.
+const UNUSED_SPOOL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The leader's side of the polls.
 pub(crate) struct SmsPolls {
-    tasks: SmsTasks,
+    tasks: Arc<SmsTasks>,
     metrics: SmsMetrics,
     tenants: Mutex<BTreeMap<TenantName, TenantState>>,
 }
@@ -44,6 +51,9 @@ struct TenantState {
     sessions: BTreeMap<String, (SessionSettings, u64)>,
     /// The latest result. It keeps the numbers whose dial permits have yet to be revoked.
     status: SmsStatus,
+    /// The delivery of waiting replies, if one is in progress.
+    delivery: JoinSet<()>,
+    delivery_started_at: Option<Instant>,
 }
 
 /// Everything that a session keeps from its start.
@@ -59,7 +69,7 @@ struct SessionSettings {
 
 impl SmsPolls {
     pub(crate) fn new(tasks: SmsTasks, metrics: SmsMetrics) -> Self {
-        Self { tasks, metrics, tenants: Mutex::default() }
+        Self { tasks: Arc::new(tasks), metrics, tenants: Mutex::default() }
     }
 
     /// Returns a tenant's next poll, or `None` if this node is not the leader or the tenant is gone.
@@ -68,15 +78,8 @@ impl SmsPolls {
         name: TenantName<&str>,
     ) -> Result<Option<SmsTask>, WorkerTaskError> {
         let Some(tenant) = self.read_tenant(name).await else { return Ok(None) };
-
-        // The poll also runs if this fails. The database itself holds back messages and dial permits
-        // while the buffer has replies.
-        if let Err(error) = Box::pin(self.tasks.store_buffered(&tenant)).await {
-            let name = name.display_name();
-            self.tasks.contexts.log_throttled(&format!("sms {name}"), || {
-                tracing::warn!(tenant = name, %error, "cannot store the buffered SMS replies; retrying");
-            });
-        }
+        let tenant = Arc::new(tenant);
+        self.start_delivery(&tenant);
 
         let rules = self.tasks.contexts.request_context(tenant.number, Vec::new()).await?;
         let mut context = rules.clone();
@@ -115,6 +118,32 @@ impl SmsPolls {
         let mut task = SmsTask { context: Some(context), ..tenant.context(None) };
         task.operation.get_or_insert_default().kind = Some(Operation::Poll(poll));
         Ok(Some(task))
+    }
+
+    /// Starts to deliver the waiting replies, if that is due. The polls continue meanwhile, because the
+    /// database itself holds back messages and dial permits while the buffer has replies.
+    fn start_delivery(&self, tenant: &Arc<SmsTenant>) {
+        let has_http = tenant.providers().iter().any(|provider| provider.http.is_some());
+        let interval = if has_http { SPOOL_INTERVAL } else { UNUSED_SPOOL_INTERVAL };
+        self.update(tenant.name.as_ref(), |state| {
+            state.delivery.try_join_next();
+            let is_due = !tenant.buffered.is_empty()
+                || state.delivery_started_at.is_none_or(|at| at.elapsed() >= interval);
+            if !is_due || !state.delivery.is_empty() {
+                return;
+            }
+
+            let tasks = Arc::clone(&self.tasks);
+            let tenant = Arc::clone(tenant);
+            state.delivery_started_at = Some(Instant::now());
+            state.delivery.spawn(async move {
+                let Err(error) = Box::pin(tasks.deliver_waiting(&tenant)).await else { return };
+                let tenant = tenant.name.display_name();
+                tasks.contexts.log_throttled(&format!("sms {tenant}"), || {
+                    tracing::warn!(tenant, %error, "cannot deliver the waiting SMS; retrying");
+                });
+            });
+        });
     }
 
     /// Counts a poll's messages, and revokes the dial permits of the numbers that have opted out.

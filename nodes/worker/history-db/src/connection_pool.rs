@@ -86,6 +86,10 @@ impl ConnectionPool {
         idle.drain(..unused.min(surplus));
     }
 
+    pub(crate) fn close_idle(&self) {
+        self.idle().clear();
+    }
+
     fn lend(self: &Arc<Self>, mut connection: Connection, permit: Permit) -> PooledConnection {
         connection.planning = Planning::EachTime;
         let (connection, pool) = (Some(connection), self.clone());

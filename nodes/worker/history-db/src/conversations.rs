@@ -22,6 +22,7 @@ mod objects;
 mod reading;
 mod rows;
 mod search;
+mod sms_spool;
 mod states;
 mod text_index;
 mod validation;
@@ -40,6 +41,7 @@ pub use self::{
     delivery::ClaimedReply,
     email_threads::reply_id_left,
     objects::{MessageObjects, StoreFuture},
+    sms_spool::SpoolKey,
 };
 use crate::{Database, Error};
 

@@ -9,7 +9,7 @@ use std::{
     fmt,
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicI64, Ordering},
+        atomic::{AtomicI64, AtomicU32, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -51,11 +51,13 @@ pub struct Database {
     status_reader: Arc<ConnectionPool>,
     /// The schema version that the cluster version calls for.
     schema_wanted: Arc<AtomicI64>,
+    pub(crate) cluster_version: Arc<AtomicU32>,
     pub(crate) journal: Option<(Arc<dyn JournalService>, Recover)>,
     /// The database's ID, once the journal has accepted it.
     pub(crate) journaled_id: Arc<OnceLock<String>>,
     pub(crate) copy: CopyProgress,
     pub(crate) recording_backlog: BacklogCache,
+    pub(crate) quarantine_counts: BacklogCache<Vec<api_types::v1::QuarantinedAudio>>,
     pub(crate) transcript_backlog: BacklogCache,
 }
 
@@ -80,10 +82,12 @@ impl Database {
             writers: pool(Access::Write, "write_connections", write_connections),
             status_reader: pool(Access::Read, "status_connections", ONE_CONNECTION),
             schema_wanted: Arc::new(AtomicI64::new(BASE_SCHEMA)),
+            cluster_version: Arc::default(),
             journal: None,
             journaled_id: Arc::default(),
             copy: CopyProgress::default(),
             recording_backlog: BacklogCache::default(),
+            quarantine_counts: BacklogCache::default(),
             transcript_backlog: BacklogCache::default(),
         })
     }
@@ -103,9 +107,17 @@ impl Database {
         }
     }
 
+    /// Closes every connection that is not in use.
+    pub fn close_idle_connections(&self) {
+        for pool in [&self.readers, &self.report_readers, &self.writers, &self.status_reader] {
+            pool.close_idle();
+        }
+    }
+
     /// Lets the next transaction migrate the schema to the version of this cluster version. That
     /// also happens to an older backup when it is restored.
     pub fn set_cluster_version(&self, cluster_version: u32) {
+        self.cluster_version.fetch_max(cluster_version, Ordering::Relaxed);
         self.schema_wanted.fetch_max(migrations::schema_for(cluster_version), Ordering::Relaxed);
     }
 

@@ -16,7 +16,7 @@
 //! A module imports only modules of the layers before its own, and those that precede it in its
 //! layer.
 //!
-//! 1. Values: `error`, `value`, `columns` and `row`.
+//! 1. Values: `clock`, `error`, `value`, `columns` and `row`.
 //! 2. Connections: `database_url`, `connection`, `migrations` and `connection_pool`.
 //! 3. Transactions and statements: `database`, `statement` and `visibility`.
 //! 4. Tables that several features use: `contacts`, `erased_calls`, `webhook_outbox`,
@@ -30,6 +30,7 @@
 pub mod row;
 
 mod campaigns;
+pub mod clock;
 mod columns;
 mod connection;
 mod connection_pool;

@@ -1,6 +1,6 @@
 //! The parameters and results of statements.
 
-use std::{borrow::Cow, time::SystemTime};
+use std::borrow::Cow;
 
 use api_types::TenantName;
 use jiff::{Timestamp, fmt::temporal::DateTimePrinter};
@@ -100,10 +100,9 @@ impl<T: Into<Value>> From<Option<T>> for Value {
 /// columns are known only at run time. See [`crate::row`] for all other results.
 pub type Row = Vec<Value>;
 
-/// Returns the current time in Unix milliseconds.
+/// Returns the system time in Unix milliseconds, or the cluster's if the system clock is wrong.
 pub(crate) fn system_time_ms() -> u64 {
-    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or_default()
+    crate::clock::now_ms()
 }
 
 /// Formats a time as SQLite stores it.

@@ -9,6 +9,7 @@ use std::{
 use anyhow::Context as _;
 use api_types::worker_tasks::database::Request;
 use health::{DependencyKind, HealthTracker};
+pub(crate) use history_db::clock::now_ms;
 use history_db::{Database, DatabaseUrl, Dialect};
 use proto::v1::{
     DatabaseResult, DatabaseStatus, DatabaseTask, TaskFailure, WorkerMessage, task_failure::Reason,
@@ -16,13 +17,15 @@ use proto::v1::{
 };
 use tokio::{
     sync::{mpsc, watch},
-    time::sleep,
+    time::{sleep, timeout},
 };
 
 use crate::journal_link::JournalLink;
 
 /// Interval between two health checks of the database.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a PostgreSQL server that was available may be silent before other workers get the tasks.
+const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 /// The result of the latest health check.
 #[derive(Clone, PartialEq)]
@@ -116,12 +119,6 @@ pub(crate) async fn run_database_task(
     Ok(result.into_inner())
 }
 
-/// Returns the current time in Unix milliseconds.
-pub(crate) fn now_ms() -> u64 {
-    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
-}
-
 pub(crate) fn parse_url(url: &str) -> anyhow::Result<DatabaseUrl> {
     url.parse().context("invalid --database")
 }
@@ -145,8 +142,14 @@ async fn check_health(
 ) {
     while !sender.is_closed() {
         let known = sender.borrow().clone();
+        let checked = if known.status.error.is_empty() && !known.status.is_sqlite {
+            check_available_server(&database).await
+        } else {
+            database.id().await
+        };
+
         // The ID is kept during an outage, so that the nodes know whose error they are told.
-        let (id, error, is_misconfigured) = match database.id().await {
+        let (id, error, is_misconfigured) = match checked {
             Ok(id) => (id, String::new(), false),
             Err(error) => (known.status.id.clone(), error.to_string(), error.is_misconfiguration()),
         };
@@ -168,4 +171,12 @@ async fn check_health(
         database.close_unused_connections(Instant::now());
         sleep(CHECK_INTERVAL).await;
     }
+}
+
+/// Returns the database's ID. If one connection has failed, the others may be dead without knowing
+/// it, and each would hold up a task for its whole timeout, so they are closed.
+async fn check_available_server(database: &Database) -> Result<String, history_db::Error> {
+    let checked = timeout(SILENCE_MAX, database.id()).await;
+    let checked = checked.unwrap_or(Err(history_db::Error::Timeout(SILENCE_MAX)));
+    checked.inspect_err(|_| database.close_idle_connections())
 }

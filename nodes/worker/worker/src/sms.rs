@@ -3,6 +3,7 @@
 //! An SMPP connection must outlive a task, so a session runs in the background. A node's poll starts
 //! it, and it continues for as long as the database says that some node wants it.
 
+mod handover;
 mod http_sender;
 mod long_messages;
 mod pacer;
@@ -10,6 +11,7 @@ mod receiver;
 mod session;
 mod smpp_link;
 mod smpp_sender;
+mod spool;
 #[cfg(test)]
 mod tests;
 
@@ -24,13 +26,15 @@ use history_db::{
 };
 use proto::v1::{
     Country, HttpContext, SmsMessage, SmsMessageList, SmsPoll, SmsResult, SmsStatus, SmsTask,
-    TaskFailure, sms_result::Kind, task_failure::Reason,
+    TaskFailure, sms_result::Kind,
 };
 use tokio::{sync::watch, task::JoinSet};
 
 use self::{
-    receiver::{Receiver, RefusedDeliveries},
+    handover::Handover,
+    receiver::{Receiver, RefusedDeliveries, temporary},
     session::SessionConfig,
+    spool::SpoolSizes,
 };
 use crate::{
     history_tasks::{database_failure, now_ms},
@@ -46,6 +50,8 @@ pub(crate) struct SmsRunner {
     sessions: Mutex<JoinSet<()>>,
     is_stopping: watch::Sender<bool>,
     refused: RefusedDeliveries,
+    spool_sizes: SpoolSizes,
+    pub(crate) handover: Arc<Handover>,
 }
 
 impl SmsRunner {
@@ -57,6 +63,8 @@ impl SmsRunner {
             sessions: Mutex::default(),
             is_stopping,
             refused: Default::default(),
+            spool_sizes: SpoolSizes::default(),
+            handover: Arc::default(),
         }
     }
 
@@ -69,15 +77,17 @@ impl SmsRunner {
         let operation = task.operation.unwrap_or_default();
         let tenant = TenantName::new(&operation.tenant).into_owned();
         let scope = SmsScope { tenant, webhooks: operation.subscriptions };
-        let receiver = Receiver {
+        let mut receiver = Receiver {
             database: database.clone(),
             scope: scope.clone(),
             inboxes: operation.inboxes.into_iter().map(|it| (it.provider.clone(), it)).collect(),
-            store,
+            store: store.ok_or_else(|| {
+                temporary("an SMS inbox needs --recording-store on every worker with the database")
+            }),
             refused: self.refused.clone(),
         };
         let visibility = operation.visibility.as_ref();
-        let unsupported = || Reason::Temporary("upgrade the worker for this SMS task".into());
+        let unsupported = || temporary("upgrade the worker for this SMS task");
 
         let result = match Request::from(operation.kind.ok_or_else(unsupported)?) {
             Request::Poll(poll, responder) => {
@@ -117,6 +127,9 @@ impl SmsRunner {
             }
 
             Request::Inbound(message, responder) => {
+                if spool::hold_back_inboxes(&mut receiver).await {
+                    return Err(temporary(spool::HAS_BACKLOG));
+                }
                 match Box::pin(receiver.receive(vec![Delivery::Message(message)])).await.pop() {
                     // A refusal keeps the node from buffering it, which would pause all sending.
                     Some(Err(unstored)) if unstored.lacks_only_inbox => {
@@ -127,6 +140,7 @@ impl SmsRunner {
                 }
             }
             Request::Buffered(batch, responder) => {
+                spool::hold_back_inboxes(&mut receiver).await;
                 let replies = batch.messages.into_iter().map(Delivery::Message).collect();
                 receive(&receiver, replies).await?;
                 Ok(responder.reply(()))
@@ -134,6 +148,25 @@ impl SmsRunner {
             Request::Receipt(receipt, responder) => {
                 receive(&receiver, vec![Delivery::Receipt(receipt)]).await?;
                 Ok(responder.reply(()))
+            }
+
+            Request::Spool(callback, responder) => {
+                let added = self.spool_sizes.add(receiver.store()?, &scope.tenant, &callback).await;
+                added.map(|()| responder.reply(()))
+            }
+            Request::DeliverSpool(delivery, responder) => {
+                Ok(responder.reply(Box::pin(spool::deliver(&receiver, delivery)).await?))
+            }
+            Request::CountSpool(_, responder) => {
+                Ok(responder.reply(self.spool_sizes.count(receiver.store()?, &scope.tenant).await))
+            }
+            Request::SearchSpool(search, responder) => {
+                let found = spool::search(receiver.store()?, &scope.tenant, &search).await;
+                found.map(|found| responder.reply(found))
+            }
+            Request::EraseSpool(found, responder) => {
+                let erased = spool::erase(receiver.store()?, &scope.tenant, &found).await;
+                erased.map(|()| responder.reply(()))
             }
         };
         Ok(result.map_err(database_failure)?.into_inner())
@@ -156,12 +189,17 @@ impl SmsRunner {
         for session in sessions {
             let mut providers = poll.providers.iter().filter_map(|it| it.document.as_ref());
             let provider = providers.find(|provider| provider.name == session.provider);
+            let previous = status.providers.iter().find(|it| it.name == session.provider);
+            let failing = previous.filter(|it| it.state == "failing" && it.queued > 0);
             let config = SessionConfig {
                 receiver: receiver.clone(),
                 provider: provider.cloned().unwrap_or_default(),
                 country: country.clone(),
                 transport: Arc::clone(&self.transport),
                 context: context.clone(),
+                previous_error: failing.map(|it| it.error.clone()),
+                handover: Arc::clone(&self.handover),
+                is_unreachable: false.into(),
             };
             let sending = session::run(config, session, self.is_stopping.subscribe());
             running.spawn(fair_share::on_behalf_of(scope.tenant.display_name(), sending));

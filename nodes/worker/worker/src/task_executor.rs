@@ -17,7 +17,7 @@ use anyhow::Context as _;
 use api_types::worker_tasks::{self, Budget, Encoded, Request, TaskProperties, transcription};
 use fair_share::on_behalf_of;
 use health::DependencyKind;
-use history_db::conversations::MessageStore;
+use history_db::{clock, conversations::MessageStore};
 use mtls::ClusterTls;
 use proto::v1::{
     HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
@@ -174,6 +174,7 @@ impl TaskExecutor {
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),
             self.history.as_ref().map(|_| WorkerCapability::Database),
             self.recordings.as_ref().map(|_| WorkerCapability::Recordings),
+            self.messages.as_ref().map(|_| WorkerCapability::SmsSpool),
             self.stt.as_ref().map(|_| WorkerCapability::Stt),
             self.stt
                 .as_ref()
@@ -251,6 +252,7 @@ impl TaskExecutor {
                     let _ = results.try_send(result_message(task.id, Err(overloaded)));
                 }
                 Some(node_message::Kind::Task(task)) => {
+                    clock::observe(task.sent_at_ms, clock::Source::AnyNode);
                     follow_node(task.cluster_version);
                     let id = task.id;
                     let run = Arc::clone(&self).run(task, Arc::clone(&clients), results.clone());
@@ -262,8 +264,10 @@ impl TaskExecutor {
                     }
                 }
                 Some(node_message::Kind::Journal(reply)) => journal.receive(reply),
-                Some(node_message::Kind::JobSchedule(schedule)) => {
+                Some(node_message::Kind::JobSchedule(mut schedule)) => {
+                    clock::observe(schedule.sent_at_ms, clock::Source::Leader);
                     follow_node(schedule.cluster_version);
+                    self.sms.handover.follow(&mut schedule, self.is_store_failing());
                     self.jobs.receive_schedule(schedule, &results);
                 }
                 Some(node_message::Kind::JobReply(reply)) => self.jobs.receive_reply(reply),

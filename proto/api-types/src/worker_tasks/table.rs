@@ -306,6 +306,7 @@ pub mod recordings {
         GetConverted(u64) -> (page: RecordingPage) => REQUEST.budget(Budget::Playback);
         Read(RecordingRange) -> (audio: Vec<u8>) => REQUEST.budget(Budget::Playback);
         Delete(u64) -> (page: RecordingPage) => REQUEST;
+        ResolveQuarantine(QuarantineDecision) -> (quarantine: QuarantineOutcome) => REQUEST.at_most_once();
         GetStatus(bool) -> (status: TenantRecordingStatus) => REQUEST;
         CompareRetention(RetentionComparison) -> (impact: RetentionImpact) => REQUEST;
 
@@ -320,7 +321,7 @@ pub mod recordings {
         SyncKeys(bool) -> (keys: Vec<RecordingKey>) => KEYS;
 
         // No work starts while a stalled worker holds this query.
-        ListDue(bool) -> (due_tenants: Vec<String>, backlog: u64, backlog_since_ms: u64) => BATCH.timeout_s(5);
+        ListDue(bool) -> (due_tenants: Vec<String>, backlog: u64, backlog_since_ms: u64, quarantined_audio: Vec<QuarantinedAudio>) => BATCH.timeout_s(5);
         // The worker continues the jobs in the background.
         Process(bool) -> (progress: RecordingProgress) => BATCH.timeout_s(30);
         RefreshManifests(bool) -> (progress: RecordingProgress) => BATCH.timeout_s(15);
@@ -340,6 +341,9 @@ pub mod sms {
     /// A repeated callback without an ID would store a reply twice. The budget keeps slow reports
     /// from holding back messages or opt-outs.
     const REQUEST: TaskProperties = sql("sms", Budget::Delivery).at_most_once();
+    /// These operations need no database, and the names of the objects make a repetition harmless.
+    const SPOOL: TaskProperties =
+        TaskProperties::new("sms", WorkerCapability::SmsSpool).budget(Budget::Delivery);
 
     declare_tasks! {
         Sms(SmsTask.operation.get_or_insert_default().kind) -> SmsResult => REQUEST;
@@ -354,6 +358,15 @@ pub mod sms {
         Receipt(SmsReceipt) -> () => REQUEST;
         Buffered(SmsInboundBatch) -> () => REQUEST;
         Review(SmsReview) -> (kind.Messages: SmsMessageList) => REQUEST;
+
+        // A provider is waiting for the acknowledgement.
+        Spool(SpooledSms) -> () => SPOOL.timeout_s(5);
+        DeliverSpool(SmsSpoolDelivery) -> (kind.HasMore: bool)
+            => REQUEST.capability(WorkerCapability::Recordings).timeout_s(120);
+        // `cordctl status` must not wait long for a worker that hangs.
+        CountSpool(bool) -> (kind.Spooled: u64) => SPOOL.timeout_s(1);
+        SearchSpool(NumberSearch) -> (kind.Found: FoundCalls) => SPOOL.timeout_s(600);
+        EraseSpool(FoundCalls) -> () => SPOOL.timeout_s(600);
     }
 }
 

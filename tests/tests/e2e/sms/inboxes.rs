@@ -32,7 +32,7 @@ fn start(options: DevClusterOptions) -> anyhow::Result<(Centre, ConversationClie
     Ok((centre, api))
 }
 
-fn conversation_of(api: &ConversationClient, number: &str) -> Option<String> {
+pub(super) fn conversation_of(api: &ConversationClient, number: &str) -> Option<String> {
     let list = api.get("/conversations").ok()?;
     let mut conversations = list["conversations"].as_array()?.iter();
     let found = conversations.find(|it| it["customer"]["phone"] == number)?;

@@ -1,6 +1,9 @@
 //! Tests SMS with the documents from `docs/sms.md`, against a third-party SMSC and an HTTP provider.
 
+mod database_outages;
+mod faulty_dependencies;
 mod inboxes;
+mod installation;
 mod opt_outs;
 
 use std::{fs, net::SocketAddr, path::Path, time::Duration};

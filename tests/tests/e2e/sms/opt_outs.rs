@@ -15,7 +15,7 @@ const TWILIO_CONFIRMATION: &str =
     "Acme: You are unsubscribed and will get no more messages. Reply START to subscribe again.";
 
 impl Centre {
-    fn send_through(&self, provider: &str, to: &str) -> anyhow::Result<String> {
+    pub(super) fn send_through(&self, provider: &str, to: &str) -> anyhow::Result<String> {
         self.send_as(&self.admin, &json!({ "to": to, "text": "Grüße & 😀", "provider": provider }))
     }
 
@@ -24,7 +24,7 @@ impl Centre {
     }
 
     /// Delivers a reply as Twilio does, and checks the response.
-    fn twilio_reply(&self, fields: &Value) -> anyhow::Result<()> {
+    pub(super) fn twilio_reply(&self, fields: &Value) -> anyhow::Result<()> {
         let reply = json!({ "url": self.twilio_url(), "fields": fields });
         let response = self.carrier.twilio_reply(&reply)?;
         let expected = json!({ "status": 200, "type": "text/xml", "body": "<Response/>" });
@@ -32,7 +32,7 @@ impl Centre {
         Ok(())
     }
 
-    fn is_listed(&self, number: &str) -> anyhow::Result<bool> {
+    pub(super) fn is_listed(&self, number: &str) -> anyhow::Result<bool> {
         let path = format!("/do-not-call?number={}", number.replace('+', "%2B"));
         let (status, list) = self.request(&self.admin, "GET", &path, "")?;
         ensure!(status == 200, "{list}");

@@ -100,6 +100,8 @@ impl admin_server::Admin for AdminService {
         let zone = RequestTimes::of(&self.querier.shards, &scope).zone().await;
         overview.status.time_zone = zone.unwrap_or_default();
         overview.status.has_no_worker = !self.dispatcher.has_worker();
+        overview.status.sms_waiting =
+            crate::spooled_sms::count(&self.querier.shards, &self.dispatcher, &scope).await;
         let with_errors = may_see_dependency_errors(&request);
         overview.status.dependencies =
             visible_dependencies(&self.dependencies, &scope, with_errors).await;

@@ -203,7 +203,10 @@ impl sms_server::Sms for SmsService {
                     SmsInbound { id: random_id()?, received_at_ms: now_us() / 1_000, ..reply };
                 Box::pin(self.tasks.receive(&tenant, reply)).await.map_err(database_status)?;
             }
-            Some(Operation::Receipt(receipt)) => self.run(&tenant, sms::Receipt(receipt)).await?,
+            Some(Operation::Receipt(receipt)) => {
+                let storing = self.tasks.receive_receipt(&tenant, random_id()?, receipt);
+                Box::pin(storing).await.map_err(database_status)?;
+            }
             _ => {}
         }
         Ok(Response::new(SmsCallbackReply {}))

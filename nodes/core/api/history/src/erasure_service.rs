@@ -10,6 +10,7 @@ mod conversations;
 mod number_search;
 mod personal_data_stores;
 mod recording_report;
+mod spooled_sms;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -56,7 +57,8 @@ const REMAINING: [&str; 9] = [
      were recorded.",
     "The encrypted audio of erased call recordings, until a worker has deleted it from the \
      recording store, and the chunks in the gateways' spools.",
-    "The recordings of other people's calls in which the person took part or was mentioned.",
+    "The recordings of other people's calls in which the person took part or was mentioned, and \
+     those that were released from quarantine, whose callers are unknown.",
     "SIP traces in the gateways' memory, until newer calls replace them.",
     "Copies outside the cluster, such as e-mails and webhooks that were already sent.",
 ];
@@ -247,7 +249,10 @@ impl ErasureService {
         conversations: Option<Box<dyn PersonalDataStore + 'a>>,
         dry_run: bool,
     ) -> Result<(Vec<StoreErasure>, RecordingReport), Status> {
-        let stores = personal_data_stores::all(self, subject, conversations);
+        // Messages move from the spool to the database, so the spool is searched and erased first.
+        let mut stores = Vec::from_iter(Box::pin(spooled_sms::search(self, subject)).await);
+        stores.extend(personal_data_stores::all(self, subject, conversations));
+
         let searches = join_all(stores.iter().map(|store| store.find(subject))).await;
         let found: Vec<&Found> = searches.iter().flatten().collect();
         let recordings = RecordingReport::new(&found, &subject.state.active_calls);

@@ -170,6 +170,7 @@ impl DeskService {
             queue_dispositions: agent_call_details::queue_dispositions(user),
             has_sms_provider: user.has_sms_provider(),
             needs_setup: user.needs_setup(),
+            at_ms: now_ms(),
         })
     }
 

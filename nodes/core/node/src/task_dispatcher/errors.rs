@@ -138,6 +138,7 @@ const fn missing_configuration(capability: WorkerCapability) -> &'static str {
             "transcription needs a worker with --database, and with --stt-url or --stt-command"
         }
         WorkerCapability::ObjectStore => "no worker has this node's --voicemail-store",
+        WorkerCapability::SmsSpool => "no worker with --recording-store is connected",
         WorkerCapability::Recordings => {
             "call recording needs a worker with --database, --recording-store and \
              --recording-master-key"

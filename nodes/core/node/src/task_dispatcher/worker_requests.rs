@@ -83,6 +83,7 @@ impl TaskDispatcher {
         let is_runnable = |job: &&ScheduledJob| kinds.contains(&job.kind());
         JobSchedule {
             jobs: schedule.jobs.iter().filter(is_runnable).cloned().collect(),
+            sent_at_ms: now_ms,
             ..*schedule
         }
     }

@@ -46,9 +46,11 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
     for (tenant, days) in history_retention_days(directory) {
         add(Kind::HistoryRetention, Some(tenant), u64::from(days) ^ skipped_ms);
     }
+    // A loss starts a round of retention, which finds the audio whose records are missing.
+    let latest_loss_ms = directory.losses().map(|loss| loss.from_ms).max().unwrap_or(0);
     for (tenant, row) in directory.recording_keys() {
         let policy = config::retention_policy(documents, tenant.wire_name());
-        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]) ^ skipped_ms);
+        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]) ^ latest_loss_ms ^ skipped_ms);
         if row.keys.len() > 1 {
             add(Kind::RecordingKeyRotation, Some(tenant), key_revision(&row.keys));
         }
@@ -66,7 +68,7 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
         add(Kind::EvaluationSampling, Some(tenant), with_rules.contains(&tenant).into());
     }
     jobs.extend(super::mailboxes::jobs(documents));
-    JobSchedule { jobs, cluster_version, checked_at_us: 0 }
+    JobSchedule { jobs, cluster_version, ..JobSchedule::default() }
 }
 
 /// Returns a job's tenant, or `None` if the job covers all tenants.

@@ -4,18 +4,14 @@
 use std::time::Duration;
 
 use api_types::{sms::is_answered_by_provider, worker_tasks::sms};
-use cluster_version::Feature;
 use node::{directory::Directory, task_dispatcher::WorkerTaskError};
 use proto::v1::{
     BufferedSms, JournalWrite, ReleaseBufferedSms, RevokePermits, SmsInbound, SmsInboundBatch,
     SmsIntent, SmsProvider, command, directory_entry, journal_write,
 };
-use tokio::time::timeout;
 
 use super::{REVOKE_TIMEOUT, SmsTasks, SmsTenant};
 
-/// How long the database has to store an opt-out. Twilio waits 15 seconds for the whole request.
-const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The most replies that one transaction moves to the database.
 pub(super) const BATCH_REPLIES_MAX: usize = 200;
@@ -24,37 +20,13 @@ const TEXT_CHARS_MAX: usize = 320;
 const FIELD_CHARS_MAX: usize = 64;
 
 impl SmsTasks {
-    /// Stores a reply that has its ID, time and intent. If the database is unavailable, a reply that
-    /// may change the do-not-call list goes to the buffer instead.
-    pub async fn receive(
+    /// Adds a reply that may change the do-not-call list to the buffer.
+    pub(super) async fn buffer(
         &self,
         tenant: &SmsTenant,
-        reply: SmsInbound,
+        reply: &SmsInbound,
     ) -> Result<(), WorkerTaskError> {
-        let is_buffered = Feature::SmsOptOuts.is_enabled(tenant.cluster_version)
-            && !matches!(reply.intent(), SmsIntent::Unspecified | SmsIntent::Help);
-        let buffered = to_buffered(&reply);
-        let storing = Box::pin(self.run(tenant, sms::Inbound(reply), None));
-        // A worker refuses a message that only its inbox could not store. The provider must repeat it.
-        let retry = |error| match error {
-            WorkerTaskError::Refused(_, why) => WorkerTaskError::Temporary(why),
-            error => error,
-        };
-        if !is_buffered {
-            return storing.await.map_err(retry);
-        }
-
-        // START must not overtake a STOP in the buffer. The other replies may, because the database
-        // compares their times, and because sending resumes only when the buffer is empty.
-        if tenant.buffered.is_empty() || buffered.intent() != SmsIntent::OptIn {
-            match timeout(STORE_TIMEOUT, storing).await {
-                Ok(Ok(())) => return Ok(()),
-                Ok(Err(error @ WorkerTaskError::NotConfigured(_))) => return Err(error),
-                Ok(Err(error @ WorkerTaskError::Refused(..))) => return Err(retry(error)),
-                Ok(Err(_)) | Err(_) => {}
-            }
-        }
-
+        let buffered = to_buffered(reply);
         let opted_out = (buffered.intent() == SmsIntent::OptOut).then(|| buffered.from.clone());
         let written = self.write_buffer(tenant, journal_write::Kind::BufferSms(buffered)).await;
         if let Err(error) = &written {
@@ -80,11 +52,16 @@ impl SmsTasks {
         if tenant.buffered.is_empty() {
             return Ok(());
         }
-        let providers = tenant.providers();
-        let messages = tenant.buffered.iter().map(|reply| to_inbound(reply.clone(), &providers));
-        let batch = SmsInboundBatch { messages: messages.collect() };
+        let batch = SmsInboundBatch { messages: tenant.buffered_replies() };
         self.run(tenant, sms::Buffered(batch), None).await?;
+        self.release_buffered(tenant).await
+    }
 
+    /// Drops the tenant's oldest buffered replies, which the database has stored.
+    pub(super) async fn release_buffered(&self, tenant: &SmsTenant) -> Result<(), WorkerTaskError> {
+        if tenant.buffered.is_empty() {
+            return Ok(());
+        }
         let ids = tenant.buffered.iter().map(|reply| reply.id).collect();
         self.write_buffer(tenant, journal_write::Kind::ReleaseSms(ReleaseBufferedSms { ids })).await
     }
@@ -107,6 +84,13 @@ impl SmsTasks {
             Ok(Err(rejection)) => Err(WorkerTaskError::Temporary(rejection.detail)),
             Err(error) => Err(WorkerTaskError::Temporary(error.to_string())),
         }
+    }
+}
+
+impl SmsTenant {
+    pub(super) fn buffered_replies(&self) -> Vec<SmsInbound> {
+        let providers = self.providers();
+        self.buffered.iter().map(|reply| to_inbound(reply.clone(), &providers)).collect()
     }
 }
 

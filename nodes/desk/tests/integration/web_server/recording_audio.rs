@@ -3,12 +3,12 @@
 use std::sync::{Arc, LazyLock, Mutex};
 
 use proto::v1::{
-    CallRecording, DeleteRecordingRequest, GetRecordingAudioRequest, GetRecordingRequest,
-    GetRecordingStatusRequest, ListRecordingKeysRequest, ListRecordingsRequest,
-    ListRecordingsResponse, RecordingAudioBlock, RecordingKeyInfo, RecordingKeyList,
-    RecordingStatus, ReencryptRecordingKeysRequest, ReindexRecordingsRequest,
-    ReindexRecordingsResponse, ReleaseLegalHoldRequest, RotateRecordingKeyRequest,
-    SetLegalHoldRequest,
+    CallRecording, DeleteQuarantinedRequest, DeleteRecordingRequest, GetRecordingAudioRequest,
+    GetRecordingRequest, GetRecordingStatusRequest, ListRecordingKeysRequest,
+    ListRecordingsRequest, ListRecordingsResponse, QuarantineOutcome, RecordingAudioBlock,
+    RecordingKeyInfo, RecordingKeyList, RecordingStatus, ReencryptRecordingKeysRequest,
+    ReindexRecordingsRequest, ReindexRecordingsResponse, ReleaseLegalHoldRequest,
+    ReleaseQuarantinedRequest, RotateRecordingKeyRequest, SetLegalHoldRequest,
     recordings_server::{Recordings, RecordingsServer},
 };
 use tokio_stream::wrappers::TcpListenerStream;
@@ -106,6 +106,20 @@ impl Recordings for FakeRecordings {
     }
 
     async fn get_recording(&self, _: Request<GetRecordingRequest>) -> Reply<CallRecording> {
+        not_used()
+    }
+
+    async fn release_quarantined(
+        &self,
+        _: Request<ReleaseQuarantinedRequest>,
+    ) -> Reply<QuarantineOutcome> {
+        not_used()
+    }
+
+    async fn delete_quarantined(
+        &self,
+        _: Request<DeleteQuarantinedRequest>,
+    ) -> Reply<QuarantineOutcome> {
         not_used()
     }
 

@@ -1,5 +1,6 @@
 //! Implements `cordctl status`, which summarises the state of the whole cluster.
 
+mod data_lines;
 mod dependency_lines;
 
 use clap::Args;
@@ -48,12 +49,23 @@ use crate::{
 ///   rate in `buffer_left_ms` (`null` while idle), and the number of `refused_workers`, which have
 ///   another database. After the database has gone back in time, `rewinds` lists what was
 ///   `recovered` and `lost`, and `suspensions` the tenants that wait for `cordctl database resume`.
+///   `journal` says how far back the journal reaches in `current_ms`, and how far it will at the
+///   current rate in `forecast_ms`. `quarantined_audio` counts the `recordings` of each `tenant`.
+///
+/// - `losses`: Present only after data was lost, until `cordctl database resume` acknowledges that.
+///   Each entry has the `source`, `what` it lost, the `amount`, `from_ms`, `until_ms` and `tenant`.
+///
+/// - `sms_waiting`: Present only if inbound SMS or delivery receipts wait in the recording store for
+///   the history database. It is their number.
 ///
 /// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
 ///   the `nodes` that have quarantined it and the `command` that panicked.
 ///
 /// - `faults`: Present only if a node's disk is stalled, a node's clock is wrong, or the cluster's time
-///   has jumped or is in the future. Each entry is a sentence.
+///   has jumped or is in the future. Each entry is a sentence. Faulty gateways are listed too.
+///
+/// - `spool_left_ms`: How long the recording spools would last without the recording store, or null
+///   while nothing is recorded.
 ///
 /// - `dependencies`: The health of the external systems, worst first. Each entry has its `kind`,
 ///   `tenant` and `name`, the `state` (`up`, `degraded`, `down` or `unknown`), the latest `error`,
@@ -86,7 +98,9 @@ impl_to_json! { Status as it =>
     cluster, config_version, nodes_up, nodes_total, shards_led, shards_total, gateways_up,
     gateways_total, calls_waiting, calls_in_line = it.calls_waiting, calls_talking, agents_ready,
     agents_total, at_ms, answered_by, has_no_worker: OmitEmpty, history: OmitEmpty,
-    quarantined_tenants: OmitEmpty, dependencies: OmitEmpty, faults: OmitEmpty,
+    sms_waiting: OmitEmpty,
+    quarantined_tenants: OmitEmpty, dependencies: OmitEmpty, faults: OmitEmpty, spool_left_ms,
+    losses: OmitEmpty,
 }
 
 impl_to_json! { QuarantinedTenant => tenant, nodes, command }
@@ -101,10 +115,10 @@ fn describe_quarantine(quarantine: &QuarantinedTenant) -> String {
 
 impl_to_json! { HistoryExportStatus =>
     error: Nullable, lag_ms, buffer_percent, buffer_left_ms, refused_workers, rewinds: OmitEmpty,
-    suspensions: OmitEmpty,
+    suspensions: OmitEmpty, journal: OmitEmpty, quarantined_audio: OmitEmpty,
 }
 
-fn describe_history(history: &HistoryExportStatus) -> String {
+fn describe_history(history: &HistoryExportStatus, has_losses: bool) -> String {
     let seconds = history.lag_ms / 1_000;
     let percent = history.buffer_percent;
     match non_empty(&history.error) {
@@ -114,6 +128,9 @@ fn describe_history(history: &HistoryExportStatus) -> String {
         }
         None if !history.suspensions.is_empty() => {
             "went back in time, and needs an admin".to_owned()
+        }
+        None if has_losses && history.rewinds.is_empty() => {
+            "has caught up, but data was lost".to_owned()
         }
         None if !history.rewinds.is_empty() => "went back in time, and has caught up".to_owned(),
         None => "up to date".to_owned(),
@@ -149,10 +166,9 @@ pub(crate) async fn show(
     let status = fetch(cluster).await?;
 
     output.show(&status.to_json(), |page| {
-        let history = status
-            .history
-            .as_ref()
-            .map(|history| ("history", text_cell(describe_history(history))));
+        let history = status.history.as_ref().map(|history| {
+            ("history", text_cell(describe_history(history, !status.losses.is_empty())))
+        });
         let rows = [
             ("cluster", text_cell(&status.cluster)),
             ("configuration", text_cell(format_args!("version {}", status.config_version))),
@@ -181,16 +197,29 @@ pub(crate) async fn show(
             ),
             ("reported by", text_cell(&status.answered_by)),
         ];
-        let rewinds = status.history.iter().flat_map(history_lines);
+        let rewinds =
+            status.history.iter().flat_map(history_lines).chain(data_lines::lines(&status));
         let rewinds = rewinds.map(|(label, text)| (label, text_cell(text)));
         let quarantines = status
             .quarantined_tenants
             .iter()
             .map(|it| ("quarantined", text_cell(describe_quarantine(it))));
+        let spool = status.spool_left_ms.map(|ms| ("spool", text_cell(describe_time_left(ms))));
         let faults = status.faults.iter().map(|fault| ("fault", text_cell(fault)));
-        page.pairs(rows.into_iter().chain(history).chain(rewinds).chain(quarantines).chain(faults));
+        page.pairs(
+            rows.into_iter()
+                .chain(history)
+                .chain(rewinds)
+                .chain(spool)
+                .chain(quarantines)
+                .chain(faults),
+        );
         if status.history.as_ref().is_some_and(|history| history.refused_workers > 0) {
             page.pairs([("warning", text_cell(REFUSED_WORKER_WARNING))]);
+        }
+        if status.sms_waiting > 0 {
+            let waiting = format!("{} waiting for the history database", status.sms_waiting);
+            page.pairs([("inbound SMS", text_cell(waiting))]);
         }
         if status.has_no_worker {
             page.pairs([("warning", text_cell(NO_WORKER_WARNING))]);

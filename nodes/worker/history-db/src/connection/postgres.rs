@@ -40,6 +40,8 @@ use wire_values::ColumnArrays;
 
 /// Views that respect their reader's row-level security need PostgreSQL 15.
 const SERVER_VERSION_MIN: i64 = 150_000;
+/// A resolver waits five seconds for each dead name server, and can have three servers.
+const LOOKUP_TIMEOUT_MIN: Duration = Duration::from_secs(12);
 
 /// Leaves the planner only the indexes that have a statement's order.
 const FORCE_INDEX_ORDER: &str =
@@ -69,13 +71,14 @@ pub(crate) struct PostgresConnection {
 impl PostgresConnection {
     /// Connects to the first address of the URL's servers that accepts writes.
     pub(crate) async fn open(url: &PostgresUrl, timeout: Duration) -> Result<Self, Error> {
-        let no_answer = || format!("no answer within {} s", url.connect_timeout.as_secs());
+        let no_answer = |limit: Duration| format!("no answer within {} s", limit.as_secs());
+        let lookup_timeout = url.connect_timeout.max(LOOKUP_TIMEOUT_MIN);
         let mut failures = Vec::new();
         for server in &url.servers {
             let resolving = Address::resolve(server, url.tcp);
-            let addresses = match tokio::time::timeout(url.connect_timeout, resolving).await {
+            let addresses = match tokio::time::timeout(lookup_timeout, resolving).await {
                 Ok(addresses) => addresses.map_err(|error| error.to_string()),
-                Err(_) => Err(format!("looking up the name got {}", no_answer())),
+                Err(_) => Err(format!("looking up the name got {}", no_answer(lookup_timeout))),
             };
             let addresses = addresses.unwrap_or_else(|cause| {
                 failures.push(format!("{server}: {cause}"));
@@ -91,7 +94,7 @@ impl PostgresConnection {
                 let cause = match tokio::time::timeout(url.connect_timeout, connecting).await {
                     Ok(Err(Error::Unavailable(cause))) => cause,
                     Ok(result) => return result,
-                    Err(_) => no_answer(),
+                    Err(_) => no_answer(url.connect_timeout),
                 };
                 failures.push(format!("{server}: {cause}"));
             }

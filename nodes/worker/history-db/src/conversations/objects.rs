@@ -68,6 +68,16 @@ pub trait MessageObjects: Send + Sync {
         folder: String,
     ) -> StoreFuture<'a, Vec<String>>;
 
+    /// Returns whether a folder has an object, without listing all of them.
+    fn has_objects<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, bool>;
+
+    /// Makes an object count as missing, although a lock keeps its versions.
+    fn hide<'a>(&'a self, tenant: TenantName<&'a str>, name: String) -> StoreFuture<'a, ()>;
+
     /// Encrypts an attachment with a key of its own, and writes it.
     fn write_attachment<'a>(
         &'a self,

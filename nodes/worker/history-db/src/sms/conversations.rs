@@ -129,6 +129,16 @@ impl SmsTransaction<'_> {
 }
 
 impl Database {
+    /// Returns those of these inbound messages whose sender was erased while they were on their way.
+    #[async_macros::boxed]
+    pub async fn erased_sms(&self, scope: &SmsScope, ids: &[u64]) -> Result<Vec<u64>, Error> {
+        let sql = "SELECT call_id FROM erased_calls
+            WHERE call_id = $2 AND tenant || '' = $1 AND caller";
+        let key = |id: &u64| vec![scope.tenant.as_ref().into(), columns::call_id(*id).into()];
+        let erased: Vec<String> = self.fetch_each(sql, ids.iter().map(key).collect()).await?;
+        Ok(erased.iter().map(|id| columns::parse_id(id)).collect())
+    }
+
     /// Returns the text that a new message from this number answers, if that text is the latest
     /// message of the two and belongs to no conversation.
     #[async_macros::boxed]
@@ -145,6 +155,6 @@ impl Database {
             ORDER BY position DESC LIMIT 1";
         let since = Value::Time(now_ms.saturating_sub(CONVERSATION_MS));
         let params = [scope.tenant.as_ref().into(), columns::stored_name(number).into(), since];
-        Ok(self.fetch_status::<Option<String>>(sql, &params).await?.pop().flatten())
+        Ok(self.fetch_all::<Option<String>>(sql, &params).await?.pop().flatten())
     }
 }

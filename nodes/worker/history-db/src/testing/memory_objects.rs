@@ -138,6 +138,18 @@ impl MessageObjects for MemoryObjects {
         self.request((tenant, &folder), |state, folder| state.names_in(tenant, &folder))
     }
 
+    fn has_objects<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, bool> {
+        self.request((tenant, &folder), |state, folder| !state.names_in(tenant, &folder).is_empty())
+    }
+
+    fn hide<'a>(&'a self, tenant: TenantName<&'a str>, name: String) -> StoreFuture<'a, ()> {
+        self.request((tenant, &name), |state, name| drop(state.objects.remove(&name)))
+    }
+
     fn write_attachment<'a>(
         &'a self,
         tenant: TenantName<&'a str>,

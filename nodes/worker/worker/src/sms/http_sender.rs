@@ -35,6 +35,8 @@ pub(super) async fn send(
     pacer.wait(message.segments).await;
     let sent =
         timeout(config.timeout(), Box::pin(client.send_once(&request, &config.context))).await;
+    config.set_unreachable(matches!(&sent, Ok(Err(error)) if error.is_unsent));
+
     let (outcome, pause) = match sent {
         Ok(Ok(response)) if response.status().is_success() => {
             let id = timeout(config.timeout(), json_field(response, &http.id_path)).await;

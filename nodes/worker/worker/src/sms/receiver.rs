@@ -21,16 +21,17 @@ use proto::v1::{
 };
 use ring::rand::{SystemRandom, generate};
 use sha2::{Digest as _, Sha256};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::long_messages;
 use crate::history_tasks::{database_failure, now_ms};
 
-/// How long a slow recording store can hold up the next deliveries, which may be opt-outs. It ends
-/// before a node concludes that the database is down.
-const INBOX_TIMEOUT: Duration = Duration::from_secs(2);
-/// The further time for each part of a long message, which needs requests of its own.
-const PART_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a recording store that hangs can hold up a delivery, which may be an opt-out.
+const STORE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How often the store is probed while deliveries wait for their inbox.
+const PROBE_INTERVAL: Duration = Duration::from_millis(500);
+/// How long deliveries wait for a busy database. An SMSC that gets no response at all repeats them.
+const INBOX_TIMEOUT: Duration = Duration::from_secs(20);
 /// The number of refused deliveries whose IDs are remembered.
 const REFUSED_MAX: usize = 1_000;
 
@@ -41,7 +42,8 @@ pub(super) struct Receiver {
     pub(super) scope: SmsScope,
     /// The tenant's inboxes by provider.
     pub(super) inboxes: BTreeMap<String, Inbox>,
-    pub(super) store: Option<MessageStore>,
+    /// The store of the inboxes, or why they take no message.
+    pub(super) store: Result<MessageStore, TaskFailure>,
     pub(super) refused: RefusedDeliveries,
 }
 
@@ -86,13 +88,16 @@ impl Receiver {
         deliveries.retain(|it| !self.needs_inbox(it) || intent_of(it) != SmsIntent::Unspecified);
 
         let stored = self.store_in_database(&deliveries).await;
-        let parts = for_inbox.iter().filter(|it| matches!(it, Delivery::Part(..))).count();
-        let time = INBOX_TIMEOUT + PART_TIMEOUT * parts as u32;
         let passed_on = match &stored {
             Ok(()) if for_inbox.is_empty() => Ok(()),
-            Ok(()) => timeout(time, Box::pin(self.pass_on(for_inbox)))
-                .await
-                .unwrap_or_else(|_| Err(temporary("the recording store did not respond in time"))),
+            // A short deadline would discard the work of a busy database, and each repetition would
+            // start again. So only a store that does not answer ends the wait early.
+            Ok(()) => tokio::select! {
+                biased;
+                result = Box::pin(self.pass_on(for_inbox)) => result,
+                failure = self.store_failure() => Err(failure),
+                () = sleep(INBOX_TIMEOUT) => Err(temporary("the history database is too slow")),
+            },
             Err(failure) => Err(failure.clone()),
         };
         if let (Ok(()), Err(failure)) = (&stored, &passed_on) {
@@ -115,7 +120,7 @@ impl Receiver {
         &self,
         provider: &SmsProvider,
     ) -> Result<(), TaskFailure> {
-        let Some(store) = &self.store else { return Ok(()) };
+        let Ok(store) = &self.store else { return Ok(()) };
         // Without its inbox, a message gets its remaining parts elsewhere.
         let is_all = !self.inboxes.contains_key(&provider.name);
         let tenant = self.scope.tenant.as_ref();
@@ -125,6 +130,29 @@ impl Receiver {
             drop(long.delete(store, tenant).await);
         }
         Ok(())
+    }
+
+    pub(super) fn store(&self) -> Result<&MessageStore, TaskFailure> {
+        self.store.as_ref().map_err(Clone::clone)
+    }
+
+    /// Returns whether anything waits in the spool. It fails soon if the store hangs.
+    pub(super) async fn probe_spool(&self) -> Result<bool, TaskFailure> {
+        let probe = self.store()?.has_spooled_sms(self.scope.tenant.as_ref());
+        match timeout(STORE_TIMEOUT, probe).await {
+            Ok(result) => result.map_err(database_failure),
+            Err(_) => Err(temporary("the recording store did not respond in time")),
+        }
+    }
+
+    /// Completes when the recording store fails a probe.
+    async fn store_failure(&self) -> TaskFailure {
+        loop {
+            sleep(PROBE_INTERVAL).await;
+            if let Err(failure) = self.probe_spool().await {
+                return failure;
+            }
+        }
     }
 
     fn has_inbox(&self, delivery: &Delivery) -> bool {
@@ -168,7 +196,10 @@ impl Receiver {
         Some((hash, message.id))
     }
 
-    async fn store_in_database(&self, deliveries: &[Delivery]) -> Result<(), TaskFailure> {
+    pub(super) async fn store_in_database(
+        &self,
+        deliveries: &[Delivery],
+    ) -> Result<(), TaskFailure> {
         if deliveries.is_empty() {
             return Ok(());
         }
@@ -178,9 +209,7 @@ impl Receiver {
 
     /// Stores the parts of long messages, and the messages that are complete.
     async fn pass_on(&self, deliveries: Vec<Delivery>) -> Result<(), TaskFailure> {
-        let store = self.store.as_ref().ok_or_else(|| {
-            temporary("an SMS inbox needs --recording-store on every worker that has the database")
-        })?;
+        let store = self.store()?;
         let tenant = self.scope.tenant.as_ref();
         let (mut messages, mut completed) = (Vec::new(), Vec::new());
         for delivery in deliveries {
@@ -216,13 +245,21 @@ impl Receiver {
     }
 
     /// Adds messages to the SMS log, which ignores those that it has, and to their conversations.
-    async fn store_whole_messages(
+    pub(super) async fn store_whole_messages(
         &self,
         store: &MessageStore,
         messages: Vec<SmsInbound>,
     ) -> Result<(), TaskFailure> {
+        // Only a message that a node has received can have waited where an erasure finds it.
+        let ids: Vec<u64> =
+            messages.iter().filter(|it| it.received_at_ms != 0).map(|it| it.id).collect();
+        let erased = self.database.erased_sms(&self.scope, &ids).await.map_err(database_failure)?;
+
         let mut new: Vec<NewMessage> = Vec::new();
         for message in &messages {
+            if erased.contains(&message.id) {
+                continue;
+            }
             let Some(inbox) = self.inbox_of(message) else { continue };
             let is_from_sender = |it: &NewMessage| {
                 it.customer.as_ref().is_some_and(|customer| customer.address == message.from)
@@ -252,7 +289,7 @@ impl Receiver {
     }
 }
 
-fn temporary(reason: &str) -> TaskFailure {
+pub(super) fn temporary(reason: &str) -> TaskFailure {
     Reason::Temporary(reason.to_owned()).into()
 }
 
@@ -311,6 +348,7 @@ fn new_message(inbox: &Inbox, sms: &SmsInbound, answered: Option<String>) -> New
         channel: Channel::Sms.into(),
         customer: Some(customer),
         message: Some(message),
+        received_ms: sms.received_at_ms,
         ..NewMessage::default()
     }
 }

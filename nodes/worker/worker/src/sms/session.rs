@@ -1,6 +1,12 @@
 //! Claims a provider's messages from the outbox, submits them and records their outcomes.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use history_db::sms::{ClaimedSms, Session, SessionState, SessionUpdate, SubmitOutcome};
 use proto::v1::{Country, SmsProvider};
@@ -12,7 +18,10 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{http_sender, now_ms, pacer::Pacer, receiver::Receiver, smpp_link, smpp_sender};
+use super::{
+    handover::Handover, http_sender, now_ms, pacer::Pacer, receiver::Receiver, smpp_link,
+    smpp_sender,
+};
 use crate::{
     http_transport::HttpTransport,
     outbound_http::{OutboundHttpClient, OutboundRequestContext},
@@ -31,8 +40,12 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(2);
 const DATABASE_FAILURES_MAX: u32 = 120;
 /// How often an inbox's session looks for long messages whose missing parts are overdue.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
+/// The age from which a session that cannot connect to its provider lets another worker try.
+const HANDOVER_AGE: Duration = Duration::from_secs(30);
+/// The time in which a worker gets its next job schedule.
+const SCHEDULE_WAIT: Duration = Duration::from_secs(1);
 
-/// The settings of a session. They never change; the session is replaced instead.
+/// What the parts of a session share. Its settings never change; the session is replaced instead.
 pub(super) struct SessionConfig {
     /// Has the database and the tenant, and stores what the provider delivers.
     pub(super) receiver: Receiver,
@@ -41,9 +54,23 @@ pub(super) struct SessionConfig {
     pub(super) country: Option<Country>,
     pub(super) transport: Arc<HttpTransport>,
     pub(super) context: OutboundRequestContext,
+    /// Why the previous session left messages unsent. A new session is no sign of a recovery.
+    pub(super) previous_error: Option<String>,
+    pub(super) handover: Arc<Handover>,
+    /// True if the last attempt to connect to the provider has failed.
+    pub(super) is_unreachable: AtomicBool,
 }
 
 impl SessionConfig {
+    pub(super) fn set_unreachable(&self, is_unreachable: bool) {
+        self.is_unreachable.store(is_unreachable, Relaxed);
+    }
+
+    /// Returns true if another worker may be able to do what this one cannot.
+    fn should_hand_over(&self, age: Duration) -> bool {
+        self.handover.is_replaced() || age >= HANDOVER_AGE && self.is_unreachable.load(Relaxed)
+    }
+
     /// Returns how long the provider has to respond.
     pub(super) fn timeout(&self) -> Duration {
         Duration::from_secs(self.provider.timeout_seconds.into())
@@ -90,10 +117,13 @@ pub(super) async fn run(config: SessionConfig, session: Session, stop: watch::Re
         Some(_) => Protocol::Smpp(vec![bind(BindType::Transceiver)]),
         None => Protocol::Http(
             OutboundHttpClient::new(&config.transport),
-            watch::Sender::new(SessionState::Ready),
+            watch::Sender::new(
+                config.previous_error.clone().map_or(SessionState::Ready, SessionState::Failing),
+            ),
         ),
     };
 
+    let started = Instant::now();
     let pacer = Pacer::new(config.provider.segments_per_second_max);
     let sender = Arc::new(Sender { config: Arc::clone(&config), pacer, protocol });
     tokio::select! {
@@ -104,6 +134,11 @@ pub(super) async fn run(config: SessionConfig, session: Session, stop: watch::Re
     drop(sender);
     let unbound = async { while links.join_next().await.is_some() {} };
     let _ = timeout(smpp_link::CLOSE_TIMEOUT, unbound).await;
+    if config.should_hand_over(started.elapsed()) {
+        config.handover.pause_polls(&config.receiver.scope.tenant);
+        sleep(SCHEDULE_WAIT).await;
+    }
+
     // If this fails, the lease expires.
     let _ = config.receiver.database.end_sms_session(&config.receiver.scope, &session).await;
 }
@@ -125,8 +160,10 @@ async fn send_until_stopped(sender: &Arc<Sender>, session: &Session, stop: &watc
     let (mut running, mut outcomes) = (JoinSet::new(), Vec::<(i64, SubmitOutcome)>::new());
     let (mut is_ending, mut failures) = (false, 0);
     let (mut reported, mut renew_at) = (SessionState::Connecting, Instant::now());
+    let started = Instant::now();
+
     loop {
-        is_ending |= *stop.borrow();
+        is_ending |= *stop.borrow() || sender.config.should_hand_over(started.elapsed());
         if is_ending && running.is_empty() && outcomes.is_empty() {
             return;
         }

@@ -128,6 +128,8 @@ impl Link {
         let address =
             (smpp.host.as_str(), if has_own_port { smpp.receiver_port } else { smpp.port });
         let stream = connect_raw(&config.transport, &config.context, address, smpp.tls).await;
+        config.set_unreachable(stream.is_err());
+
         let mut link = Self {
             config: Arc::clone(config),
             frames: Framed::new(stream.map_err(|error| error.detail)?, smpp::framing()),

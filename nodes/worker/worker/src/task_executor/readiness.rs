@@ -8,7 +8,9 @@ use health::{
     Dependency, DependencyKind, Usability,
     checks::{CHECK_TIMEOUT, probe_name, system_time_us, within},
 };
-use proto::v1::{ClusterNodes, DependencyObservation, StoreProbe, WorkingDependency};
+use proto::v1::{
+    ClusterNodes, DependencyObservation, StoreProbe, WorkerCapability, WorkingDependency,
+};
 use tokio::time::sleep;
 
 use super::{
@@ -49,6 +51,13 @@ impl TaskExecutor {
         };
         let title = kind.declaration().title;
         Some(format!("another worker can use the {title}, but this one cannot: {cause}"))
+    }
+
+    /// Returns true if this worker cannot use the recording store, or lacks a master key.
+    pub(super) fn is_store_failing(&self) -> bool {
+        let report = self.metrics.health.report();
+        Usability::for_capability(WorkerCapability::Recordings, &report, report.at_ms)
+            == Usability::Failing
     }
 
     /// Probes the dependencies until the future is dropped. `announced` returns what the nodes have

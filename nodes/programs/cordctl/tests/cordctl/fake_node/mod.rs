@@ -123,11 +123,14 @@ impl Admin for FakeNode {
             at_ms: 1_700_000_000_000,
             answered_by: "n1".to_owned(),
             has_no_worker: false,
+            sms_waiting: 0,
             history: None,
             quarantined_tenants: Vec::new(),
             dependencies: Vec::new(),
             time_zone: "Asia/Tokyo".to_owned(),
             faults: Vec::new(),
+            losses: Vec::new(),
+            spool_left_ms: None,
         }))
     }
     async fn list_nodes(&self, _: Request<ListNodesRequest>) -> RpcResult<NodeList> {

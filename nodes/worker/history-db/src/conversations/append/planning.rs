@@ -240,7 +240,8 @@ impl<'a> Planner<'a> {
     ) -> Result<u64, Error> {
         // A sender's conversations have different starts, by which the latest one is found.
         let previous = self.latest.get(&sender(new)).and_then(|id| self.conversations.get(id));
-        let started_ms = previous.map_or(0, |it| it.header.started_ms + 1).max(self.now_ms);
+        let started_ms =
+            previous.map_or(0, |it| it.header.started_ms + 1).max(arrival_ms(new, self.now_ms));
         let needs_agent = first.kind() == Kind::Customer;
         let state = if needs_agent { ConversationState::Queued } else { ConversationState::Closed };
 
@@ -344,7 +345,8 @@ impl<'a> Planner<'a> {
             stored.sms_provider.clone_from(&new.sms_provider);
         }
         message.delivery_error.clear();
-        (message.number, message.sent_ms) = (header.last_message, header.updated_ms);
+        message.number = header.last_message;
+        message.sent_ms = arrival_ms(new, header.updated_ms);
         self.entry.messages.push(JournalMessage { message: Some(message), ..stored });
         header.last_message
     }
@@ -422,6 +424,11 @@ pub(super) fn references(new: &NewMessage) -> &[String] {
     let email = new.message.as_ref().and_then(|message| message.email.as_ref());
     let email = email.filter(|_| new.inbox_type() == InboxType::Email && new.conversation == 0);
     email.map(|email| email.references.as_slice()).unwrap_or_default()
+}
+
+/// Returns when a message arrived, which is before `now_ms` if it has waited for the database.
+fn arrival_ms(new: &NewMessage, now_ms: u64) -> u64 {
+    if new.received_ms == 0 { now_ms } else { new.received_ms.min(now_ms) }
 }
 
 fn attachment_bytes(message: &ConversationMessage) -> u64 {

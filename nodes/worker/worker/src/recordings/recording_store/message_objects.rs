@@ -5,6 +5,7 @@
 //! messages/TENANT/attachments/ID       encrypted with a key of its own, which its message has
 //! messages/TENANT/journal/…            encrypted with the journal key, in the chunk store if there is one
 //! messages/TENANT/fragments/…          like the journal
+//! messages/TENANT/sms-spool/…          like the journal
 //! ```
 
 use std::{
@@ -278,6 +279,36 @@ impl MessageObjects for EncryptedMessageObjects {
         folder: String,
     ) -> StoreFuture<'a, Vec<String>> {
         request(async move { self.list(tenant, &folder, false).await })
+    }
+
+    fn has_objects<'a>(
+        &'a self,
+        tenant: TenantName<&'a str>,
+        folder: String,
+    ) -> StoreFuture<'a, bool> {
+        request(async move {
+            let prefix = Path::from(object_name(tenant, &folder));
+            for location in self.journal_locations() {
+                let mut listing = location.objects.list(Some(&prefix));
+                if self.store().read("list", TIMEOUT, listing.try_next()).await?.is_some() {
+                    return Ok(true);
+                }
+            }
+            Ok(false)
+        })
+    }
+
+    fn hide<'a>(&'a self, tenant: TenantName<&'a str>, name: String) -> StoreFuture<'a, ()> {
+        request(async move {
+            let name = object_name(tenant, &name);
+            let path = Path::from(name.as_str());
+            for location in self.journal_locations() {
+                if self.get(location, &name, TIMEOUT).await?.is_some() {
+                    self.store().write(TIMEOUT, location.objects.delete(&path)).await?;
+                }
+            }
+            Ok(())
+        })
     }
 
     fn write_attachment<'a>(
