@@ -62,6 +62,17 @@ smpp: { host: services.centre.test, port: $SMPP_PORT, system_id: acme, secret: s
 ---
 { kind: Inbox, name: texts, type: sms, provider: carrier, route: { queue: texts } }
 ---
+kind: SmsProvider
+name: web
+sender: "+4930555001"
+http:
+  url: http://services.centre.test:$SMS_HTTP_PORT/messages
+  form: { to: "{to}", text: "{text}" }
+  id_path: sid
+  callback: { secret: sms-callback }
+---
+{ kind: Inbox, name: web-texts, type: sms, provider: web, route: { queue: texts } }
+---
 kind: Agent
 name: tara
 queues: [chats, texts, mail]

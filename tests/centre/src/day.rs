@@ -125,7 +125,7 @@ fn admit_customers<'scope, 'env>(
     opens_ms: u64,
 ) {
     thread::scope(|visits| {
-        for customer in &plan.customers {
+        for (index, customer) in plan.customers.iter().enumerate() {
             if !pause_until(stage, opens_ms.saturating_add_signed(customer.arrival_ms)) {
                 return;
             }
@@ -136,6 +136,12 @@ fn admit_customers<'scope, 'env>(
                 day.spawn(visit);
             } else {
                 visits.spawn(visit);
+            }
+
+            // These are so frequent that an outage of the database outlasts the retries of one.
+            if index % 3 == 0 && customer.errand != Errand::AnswerCampaign {
+                let number = format!("+4916019{index:05}1");
+                visits.spawn(move || people::ask_through_http_provider(stage, &number));
             }
         }
     });

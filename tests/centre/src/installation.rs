@@ -25,7 +25,7 @@ use tests::{
 
 pub(crate) use self::{
     cluster::{Cluster, GATEWAYS, NODES, PROCESSES, WEB_PORT, disk},
-    configuration::{configure, open_between, set_retention},
+    configuration::{SMS_CALLBACK_KEY, configure, open_between, set_retention},
     database::Database,
     homes::Homes,
     prometheus::PROMETHEUS_PORT,

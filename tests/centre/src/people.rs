@@ -25,7 +25,7 @@ pub(crate) use self::{
     agent::{AGENTS, Agent, PASSWORD, work},
     customer::{call_in, visit, wait_in_queue},
     hearing::PROMPTS,
-    messages::{answer_messages, read_replies},
+    messages::{answer_messages, ask_through_http_provider, read_replies},
     real_phone::work_at_home,
 };
 use crate::{

@@ -18,6 +18,8 @@ use crate::{
 const DAY_MINUTES: u64 = 24 * 60;
 /// The days of the week, from that of the Unix epoch.
 const WEEKDAYS: [&str; 7] = ["thu", "fri", "sat", "sun", "mon", "tue", "wed"];
+/// The key in the callbacks of the HTTP SMS provider.
+pub(crate) const SMS_CALLBACK_KEY: &str = "0123456789abcdef";
 
 /// Applies everything except the day's business hours.
 pub(crate) fn configure(
@@ -26,7 +28,11 @@ pub(crate) fn configure(
     options: &Options,
 ) -> anyhow::Result<()> {
     let cluster = &installation.cluster;
-    for (name, value) in [("smpp", SMPP_PASSWORD), ("mailbox", mail_servers::SECRET)] {
+    for (name, value) in [
+        ("smpp", SMPP_PASSWORD),
+        ("mailbox", mail_servers::SECRET),
+        ("sms-callback", SMS_CALLBACK_KEY),
+    ] {
         fs::write(format!("{SCRATCH}/secret"), value)?;
         cluster.cordctl(&format!("secret set {name} --from-file {SCRATCH}/secret"))?;
     }
@@ -35,6 +41,7 @@ pub(crate) fn configure(
     let fixed = include_str!("../../config/centre.yaml")
         .replace("$SBC", &installation.site.ip("sbc").to_string())
         .replace("$TRANSPORT", &options.transport)
+        .replace("$SMS_HTTP_PORT", &services.sms.http.port().to_string())
         .replace("$SMPP_PORT", &services.sms.smpp_port.to_string());
     let logins = services.mail.password_logins().replace("127.0.0.1", SERVICES_HOST);
     let logins = logins.replace("tls: none", "tls: starttls");

@@ -10,15 +10,21 @@ use serde_json::{Value, json};
 use tests::{
     condition_polling::{unix_ms, wait_for_command_with_timeout},
     fixtures::conversation_fixture::ConversationClient,
+    http_client,
 };
 
 use super::Stage;
-use crate::ledger::{Channel, Event};
+use crate::{
+    installation::SMS_CALLBACK_KEY,
+    ledger::{Channel, Event},
+};
 
 const AGENT: &str = "tara";
 const EMAIL_SENDER: &str = "kim@example.net";
 /// Customers retry and wait for longer than any fault lasts.
 const PATIENCE: Duration = Duration::from_secs(150);
+/// How long Twilio repeats a callback with its strongest retry policy.
+const HTTP_PROVIDER_PATIENCE: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Sends a customer's question, and waits for the answer.
@@ -40,6 +46,30 @@ pub(super) fn ask(stage: &Stage<'_>, customer: &str, channel: Channel) -> anyhow
         }
     }
 
+    wait_for_answer(stage, customer, began_ms);
+    Ok(())
+}
+
+/// Sends a question by SMS through a provider that soon gives up, and waits for the answer.
+pub(crate) fn ask_through_http_provider(stage: &Stage<'_>, customer: &str) {
+    let began_ms = unix_ms();
+    let text = format!("Question from {customer}");
+    let body = json!({ "id": customer, "from": customer, "text": text }).to_string();
+    // Every attempt has the same ID, so the message must arrive exactly once.
+    stage.ledger.write(customer, Event::Sent { channel: Channel::Sms, text });
+
+    let line = format!("POST /sms/callback/main/web?key={SMS_CALLBACK_KEY}");
+    let attempt = || {
+        let response =
+            http_client::send(stage.api.desk, &line, "Content-Type: application/json", &body);
+        response.ok().filter(|(head, _)| head.contains(" 200 "))
+    };
+    if wait_for_command_with_timeout("the callback", HTTP_PROVIDER_PATIENCE, attempt).is_ok() {
+        wait_for_answer(stage, customer, began_ms);
+    }
+}
+
+fn wait_for_answer(stage: &Stage<'_>, customer: &str, began_ms: u64) {
     // A missing answer is for the verdict to report.
     let _ = wait_for_command_with_timeout("the answer", PATIENCE, || {
         let is_answer = |entry: &crate::ledger::Entry| {
@@ -47,15 +77,15 @@ pub(super) fn ask(stage: &Stage<'_>, customer: &str, channel: Channel) -> anyhow
         };
         stage.ledger.any_since(began_ms, is_answer).then_some(())
     });
-    Ok(())
 }
 
 /// Writes every SMS and e-mail that reaches a customer into the ledger, until the day is over.
 pub(crate) fn read_replies(stage: &Stage<'_>) -> anyhow::Result<()> {
-    let mut counts = [0; 2];
+    let mut counts = [0; 3];
     while stage.pause(POLL_INTERVAL * 2) {
         let inboxes = [
             (Channel::Sms, stage.services.sms.log("submits")?),
+            (Channel::Sms, stage.services.sms.log("requests")?),
             (Channel::Email, stage.services.mail.received(EMAIL_SENDER)?),
         ];
         for ((channel, messages), count) in inboxes.into_iter().zip(&mut counts) {
@@ -63,7 +93,9 @@ pub(crate) fn read_replies(stage: &Stage<'_>) -> anyhow::Result<()> {
                 let text = first_line(message);
                 // All customers share one mailbox, where the text tells whom an e-mail is for.
                 let customer = match message["to"].as_str() {
-                    Some(number) if channel == Channel::Sms => format!("+{number}"),
+                    Some(number) if channel == Channel::Sms => {
+                        format!("+{}", number.trim_start_matches('+'))
+                    }
                     _ => text.rsplit(' ').next().unwrap_or_default().to_owned(),
                 };
                 stage.ledger.write(&customer, Event::Received { channel, text });
