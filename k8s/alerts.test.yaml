@@ -524,6 +524,23 @@ tests:
         eval_time: 31m
         exp_alerts:
           - { exp_labels: { severity: critical }, exp_annotations: { summary: "A worker has found a damaged or altered object in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingdamaged" } }
+  # Gateway g is faulty and has a small spool. Gateway h is healthy.
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_gateway_faulty{instance="g"}', values: '1+0x20' }
+      - { series: 'cordboard_gateway_faulty{instance="h"}', values: '0+0x20' }
+      - { series: 'cordboard_gateway_recording_spool_left_seconds{instance="g"}', values: '120+0x20' }
+      - { series: 'cordboard_gateway_recording_spool_left_seconds{instance="h"}', values: '1800+0x20' }
+    alert_rule_test:
+      - alertname: CordboardGatewayFaulty
+        eval_time: 2m
+        exp_alerts:
+          - { exp_labels: { severity: warning, instance: g }, exp_annotations: { summary: "Gateway g has a fault of its own, and leaves new calls to healthier gateways", runbook_url: "docs/alerts.md#cordboardgatewayfaulty" } }
+      - { alertname: CordboardRecordingSpoolShort, eval_time: 14m }
+      - alertname: CordboardRecordingSpoolShort
+        eval_time: 16m
+        exp_alerts:
+          - { exp_labels: { severity: warning, instance: g }, exp_annotations: { summary: "The recording spool of gateway g has room for only 2m 0s", runbook_url: "docs/alerts.md#cordboardrecordingspoolshort" } }
   # The store fails after 60 seconds. Gateway g records 500 calls and fills its 1,024 MiB in 112 seconds, h records 10, and
   # the spool of i is being emptied.
   - interval: 15s
@@ -699,3 +716,106 @@ tests:
         eval_time: 7m
         exp_alerts:
           - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are turning new calls away: run cordctl call list --refused for the reason", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }
+  # Processes that run but cannot work. One ready gateway is enough, and other programs are ignored.
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_gateway_ready{instance="g"}', values: '0+0x40' }
+      - { series: 'cordboard_gateway_ready{instance="h"}', values: '1+0x20 0+0x20' }
+      - { series: 'cordboard_node_build_info{id="n1",instance="n"}', values: '1+0x40' }
+      - { series: 'cordboard_node_peer_connection_failures_total{instance="n"}', values: '0+0x8 9+0x11 20+20x20' }
+      - { series: 'process_open_fds{instance="n"}', values: '50+0x20 100+0x20' }
+      - { series: 'process_max_fds{instance="n"}', values: '100+0x40' }
+      - { series: 'process_open_fds{instance="other"}', values: '100+0x40' }
+      - { series: 'process_max_fds{instance="other"}', values: '100+0x40' }
+      - { series: 'cordboard_desk_pages{instance="d"}', values: '100+0x40' }
+      - { series: 'cordboard_desk_tabs_waiting{instance="d"}', values: '3+0x20 100+0x20' }
+    alert_rule_test:
+      - { alertname: CordboardNoGatewayReady, eval_time: 5m }
+      - alertname: CordboardNoGatewayReady
+        eval_time: 7m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "No gateway is ready for new calls: read the reason at their /ready endpoints", runbook_url: "docs/alerts.md#cordboardnogatewayready" } }
+      - { alertname: CordboardPeerUnreachable, eval_time: 3m15s }
+      - alertname: CordboardPeerUnreachable
+        eval_time: 7m
+        exp_alerts:
+          - { exp_labels: { instance: n, severity: warning }, exp_annotations: { summary: "Node n cannot connect to another node that is running: check its log", runbook_url: "docs/alerts.md#cordboardpeerunreachable" } }
+      - { alertname: CordboardFileDescriptorsLow, eval_time: 5m }
+      - alertname: CordboardFileDescriptorsLow
+        eval_time: 7m
+        exp_alerts:
+          - { exp_labels: { instance: n, severity: warning }, exp_annotations: { summary: "Process n is running out of file descriptors: raise its limit of open files", runbook_url: "docs/alerts.md#cordboardfiledescriptorslow" } }
+      - { alertname: CordboardPagesOld, eval_time: 5m }
+      - alertname: CordboardPagesOld
+        eval_time: 7m
+        exp_alerts:
+          - { exp_labels: { instance: d, severity: critical }, exp_annotations: { summary: "Desk d receives no live updates from the nodes: browsers show stale data", runbook_url: "docs/alerts.md#cordboardpagesold" } }
+  # A new pod has counted an event before its first scrape.
+  - interval: 15s
+    input_series:
+      - { series: 'process_start_time_seconds{instance="p"}', values: '0+0x260' }
+      - { series: 'cordboard_gateway_calls_refused_total{instance="p"}', values: '1+0x260' }
+      - { series: 'cordboard_gateway_media_ports_missing_total{instance="p"}', values: '1+0x260' }
+      - { series: 'cordboard_gateway_recordings_without_store_total{instance="p"}', values: '1+0x260' }
+      - { series: 'cordboard_node_history_gaps_total{instance="p"}', values: '1+0x260' }
+      - { series: 'cordboard_node_recording_spools_abandoned_total{instance="p"}', values: '1+0x260' }
+      - { series: 'cordboard_worker_recording_damaged_objects_total{instance="p"}', values: '1+0x260' }
+    alert_rule_test:
+      - { alertname: CordboardCallsRefused, eval_time: 6m }
+      - alertname: CordboardCallsRefused
+        eval_time: 1m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are turning new calls away: run cordctl call list --refused for the reason", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }
+      - { alertname: CordboardPortsMissing, eval_time: 6m }
+      - alertname: CordboardPortsMissing
+        eval_time: 1m
+        exp_alerts:
+          - { exp_labels: { instance: p, severity: critical }, exp_annotations: { summary: "Gateway p has run out of RTP ports and is dropping calls: widen its RTP port range", runbook_url: "docs/alerts.md#cordboardportsmissing" } }
+      - { alertname: CordboardRecordingStoreMissing, eval_time: 11m }
+      - alertname: CordboardRecordingStoreMissing
+        eval_time: 1m
+        exp_alerts:
+          - { exp_labels: { instance: p, severity: critical }, exp_annotations: { summary: "Gateway p cannot record calls, because it has no --recording-store", runbook_url: "docs/alerts.md#cordboardrecordingstoremissing" } }
+      - { alertname: CordboardHistoryRecordsDropped, eval_time: 61m }
+      - alertname: CordboardHistoryRecordsDropped
+        eval_time: 1m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Records were lost before they reached the history database", runbook_url: "docs/alerts.md#cordboardhistoryrecordsdropped" } }
+      - { alertname: CordboardRecordingSpoolAbandoned, eval_time: 61m }
+      - alertname: CordboardRecordingSpoolAbandoned
+        eval_time: 1m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "A gateway has stopped with recorded audio that is not in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingspoolabandoned" } }
+      - { alertname: CordboardRecordingDamaged, eval_time: 61m }
+      - alertname: CordboardRecordingDamaged
+        eval_time: 1m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "A worker has found a damaged or altered object in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingdamaged" } }
+  # Data is lost, audio waits in quarantine, and the journal and the directory fill up.
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_node_data_losses{instance="a"}', values: '0+0x20 1+0x20' }
+      - { series: 'cordboard_node_quarantined_recordings{instance="a"}', values: '0+0x20 20+0x20' }
+      - { series: 'cordboard_node_journal_forecast_seconds{instance="a"}', values: '3110400+0x20 432000+0x20' }
+      - { series: 'cordboard_node_directory_size_bytes{instance="a"}', values: '1000000+0x20 314572800+0x20' }
+    alert_rule_test:
+      - { alertname: CordboardDataLost, eval_time: 20m }
+      - alertname: CordboardDataLost
+        eval_time: 40m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Data was lost: run cordctl status to see what and from when", runbook_url: "docs/alerts.md#cordboarddatalost" } }
+      - { alertname: CordboardRecordingsQuarantined, eval_time: 20m }
+      - alertname: CordboardRecordingsQuarantined
+        eval_time: 40m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "20 recordings without a call record wait for an admin", runbook_url: "docs/alerts.md#cordboardrecordingsquarantined" } }
+      - { alertname: CordboardJournalShort, eval_time: 20m }
+      - alertname: CordboardJournalShort
+        eval_time: 40m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "At the current rate, the journal covers database backups of only the last 5d 0h 0m 0s", runbook_url: "docs/alerts.md#cordboardjournalshort" } }
+      - { alertname: CordboardDirectoryLarge, eval_time: 20m }
+      - alertname: CordboardDirectoryLarge
+        eval_time: 40m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "The directory has grown to 300MiB", runbook_url: "docs/alerts.md#cordboarddirectorylarge" } }

@@ -8,6 +8,7 @@
 //! - The [`Usability`] of a worker's dependencies decides which tasks it gets.
 //! - [`checks`] has what the processes share for the active checks of `cordctl doctor`.
 
+mod buffer_forecast;
 pub mod checks;
 #[cfg(test)]
 mod generated_files;
@@ -17,6 +18,7 @@ mod states;
 mod tracker;
 mod usability;
 
+pub use buffer_forecast::BufferForecast;
 pub use kinds::{Declaration, Dependency, DependencyKind};
 pub use states::{merge, state_name, to_local_clock};
 pub use tracker::{DEPENDENCIES_MAX, HealthTracker, REPORT_INTERVAL, TimeoutGuard};

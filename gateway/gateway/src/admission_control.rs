@@ -373,7 +373,7 @@ impl AdmissionControl {
         }
     }
 
-    fn is_emergency(&self, uri: &[u8]) -> bool {
+    pub(crate) fn is_emergency(&self, uri: &[u8]) -> bool {
         // RFC 5031 identifies emergency services by a URN instead of a number.
         uri.get(..SOS.len()).is_some_and(|prefix| prefix.eq_ignore_ascii_case(SOS))
             || sip::user_of(uri)

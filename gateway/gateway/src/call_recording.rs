@@ -32,6 +32,7 @@ pub(crate) use self::{recording_clock::RecordingClock, spool_reporter::SpoolRepo
 use self::{
     recording_loop::{LeaseChange, RecordingLoop},
     spool::Spool,
+    spool_reporter::AbandonedAudio,
     uploader::Uploader,
 };
 use crate::{
@@ -63,8 +64,7 @@ pub(crate) struct RecordingLease {
 pub(crate) struct RecordingThread {
     /// Takes the deadline for uploading the spool.
     stop: oneshot::Sender<Instant>,
-    /// Returns the number of recordings with audio that is not in the store.
-    stopped: oneshot::Receiver<usize>,
+    stopped: oneshot::Receiver<AbandonedAudio>,
 }
 
 impl CallRecorder {

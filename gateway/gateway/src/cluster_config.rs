@@ -204,6 +204,13 @@ impl ClusterConfigView {
     pub(crate) fn has_same_settings(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.settings, &other.settings)
     }
+
+    /// Returns true if `source` is a carrier that can be expected to try another gateway after a 503. One
+    /// with a registration may know only the gateway that registered last.
+    pub(crate) fn tries_other_gateways(&self, source: IpAddr) -> bool {
+        sip::DidAndAuthLookup::trunk_allows(self, source)
+            && self.trunk_of(source).is_none_or(|it| it.registration.is_none())
+    }
 }
 
 impl ClusterSettings {

@@ -15,7 +15,7 @@
 //! the layers listed before it. A type that two components exchange belongs in a layer below both.
 //!
 //! 1. Basic types and I/O helpers: `advertised_host`, `audio_download`, `voice_bot_result`, `cidr`,
-//!    `monotonic_clock`, `dns`, `grpc_channels`, `shard_messages`, `token_bucket`,
+//!    `monotonic_clock`, `dns`, `grpc_channels`, `own_faults`, `shard_messages`, `token_bucket`,
 //!    `udp_transport`.
 //! 2. The cluster's configuration: `did_matching`, `prompt_catalog`, `trunk_config`,
 //!    `cluster_config`, `cluster_config_sync`.
@@ -31,7 +31,7 @@
 //!      `speech_recognition`, `call_recording`.
 //! 6. Call control: `reconciler`, `sip_worker`.
 //! 7. The process, which connects everything: `readiness`, `health_endpoints`, `doctor_checks`,
-//!    `dependency_reports`, `process_lifecycle`.
+//!    `dependency_reports`, `fault_checks`, `process_lifecycle`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -52,6 +52,7 @@ mod dns;
 mod doctor_checks;
 mod egress_policy;
 mod failover_check;
+mod fault_checks;
 mod grpc_channels;
 mod health_endpoints;
 mod listening_sockets;
@@ -59,6 +60,7 @@ mod log_throttle;
 mod monotonic_clock;
 mod node_requests;
 mod observability;
+mod own_faults;
 mod process_lifecycle;
 mod prompt_catalog;
 mod prompt_loader;

@@ -1,6 +1,12 @@
 //! The gateway's clock, which gives Unix time that never goes backwards within a process.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
 
 use tokio::time::Instant;
 
@@ -44,5 +50,24 @@ impl MonotonicClock {
         // overflow.
         let ahead_ms = unix_ms.saturating_sub(self.started_unix_ms);
         self.started + Duration::from_millis(ahead_ms.min(100 * 365 * 86_400_000))
+    }
+}
+
+/// How far the nodes' time is ahead of the [`MonotonicClock`], which is wrong if the system clock was
+/// wrong at startup. Clones share the value.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClusterTimeOffset(Arc<AtomicI64>);
+
+impl ClusterTimeOffset {
+    /// Takes the median of the nodes' offsets, if there are any.
+    pub(crate) fn update(&self, mut offsets_ms: Vec<i64>) {
+        offsets_ms.sort_unstable();
+        if let Some(&median) = offsets_ms.get(offsets_ms.len() / 2) {
+            self.0.store(median, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn ms(&self) -> i64 {
+        self.0.load(Ordering::Relaxed)
     }
 }

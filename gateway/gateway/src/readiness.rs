@@ -13,11 +13,11 @@ use mtls::ClusterTls;
 
 use crate::{
     cluster_config::SharedDirectory,
-    monotonic_clock::MonotonicClock,
+    monotonic_clock::{ClusterTimeOffset, MonotonicClock},
     observability::metrics::GatewayMetrics,
     prompt_resolver::is_audio_loaded,
     shard_connection::ShardConnection,
-    shard_connector::{DIRECTORY_SHARD, ShardConnections},
+    shard_connector::{DIRECTORY_SHARD, ShardConnections, has_healthier_peer},
     sip_listener_probe::SipListenerProbe,
     sip_tls::SipTls,
     trunks::{SharedTrunks, lock_trunks},
@@ -33,6 +33,7 @@ pub(crate) struct GatewayStatus {
     pub(crate) probe: Arc<SipListenerProbe>,
     pub(crate) trunks: SharedTrunks,
     pub(crate) clock: MonotonicClock,
+    pub(crate) time_offset: ClusterTimeOffset,
     pub(crate) cluster_tls: ClusterTls,
     pub(crate) sip_tls: Option<SipTls>,
     /// True once the first attempt to load the prompts has finished. Before that, callers would
@@ -64,7 +65,25 @@ impl GatewayStatus {
             .map(|(tenant, _)| format!("drained: shard {tenant} sends no calls to this gateway"));
         let prompts_loading = (!self.prompts_loaded.load(Ordering::Relaxed))
             .then(|| "prompts are still loading".to_owned());
-        failed_listeners.chain(leaderless).chain(drained).chain(prompts_loading).collect()
+        failed_listeners
+            .chain(leaderless)
+            .chain(drained)
+            .chain(prompts_loading)
+            .chain(self.own_faults())
+            .collect()
+    }
+
+    /// Returns the faults for which new calls should go to other gateways.
+    fn own_faults(&self) -> Vec<String> {
+        let faults = &self.metrics.faults;
+        if has_healthier_peer(&self.shards, faults) {
+            return faults.describe();
+        }
+        let is_unproven = faults.is_store_unproven.load(Ordering::Relaxed)
+            && !self.shards.load().values().any(ShardConnection::is_only_gateway);
+        Vec::from_iter(
+            is_unproven.then(|| "the recording store has not taken a write yet".to_owned()),
+        )
     }
 
     /// Returns the version of the loaded cluster configuration, or 0 if there is none.
@@ -82,6 +101,7 @@ impl GatewayStatus {
     /// Updates the gauges that are not maintained continuously: the configuration version, missing prompts,
     /// pending commands, trunk status, media counters and certificate expiry times.
     pub(crate) fn update_gauges(&self) {
+        self.metrics.ready.set(self.not_ready_reasons().is_empty().into());
         self.metrics
             .directory_version
             .set(i64::try_from(self.directory_version()).unwrap_or(i64::MAX));
@@ -89,6 +109,9 @@ impl GatewayStatus {
         let pending: usize = self.shards.load().values().map(ShardConnection::pending).sum();
         self.metrics.commands_pending.set(i64::try_from(pending).unwrap_or(i64::MAX));
         self.metrics.trunks(&lock_trunks(&self.trunks).statuses(self.clock.now_ms()));
+        let faults = &self.metrics.faults;
+        let is_faulty = !faults.describe().is_empty() || faults.is_cut_off.load(Ordering::Relaxed);
+        self.metrics.faulty.set(is_faulty.into());
         self.metrics.media(&self.media);
         self.metrics.certificates.set(self.cluster_tls.expiry_times());
         self.metrics.certificates.set([("sip", self.sip_tls.as_ref().and_then(SipTls::expiry))]);

@@ -73,6 +73,7 @@ use crate::{
     cluster_config::ClusterConfigView,
     dns::SipHost,
     egress_policy::{ClusterOwnAddresses, EgressPolicy},
+    monotonic_clock::ClusterTimeOffset,
     observability::metrics::{CallLegPhase, GatewayMetrics},
     prompt_resolver::PromptResolver,
     refused_calls::RefusedCallLog,
@@ -127,8 +128,10 @@ pub(crate) trait ReconcilerIo: Send {
     fn recognize_speech(&mut self, session: RecognitionSession);
     /// Starts answering machine detection. Its results go to `LegReconciler::on_machine_detected`.
     fn detect_machine(&mut self, session: MachineDetectionSession);
-    /// Returns the system time in Unix milliseconds. Unlike `now_ms`, it follows clock corrections.
-    fn system_time_ms(&self) -> u64;
+    /// Converts `now_ms` to the time of a tenant's shard. Returns the system time if that is unknown.
+    fn shard_time_ms(&self, tenant: u32, now_ms: u64) -> u64;
+    /// Returns true if this gateway is faulty, and another can take its new calls.
+    fn has_healthier_peer(&self) -> bool;
     /// Submits a command to the tenant's Raft shard. Returns false if there is no connection to it
     /// or its queue is full.
     fn submit(&mut self, tenant: u32, command: ShardCommand) -> bool;
@@ -164,6 +167,7 @@ pub(crate) struct ReconcilerConfig {
     pub(crate) phones: Arc<RegisteredPhones>,
     pub(crate) prompts: PromptResolver,
     pub(crate) call_recorder: Arc<CallRecorder>,
+    pub(crate) time_offset: ClusterTimeOffset,
 }
 
 /// Whether the gateway accepts new calls.
@@ -304,6 +308,7 @@ impl LegReconciler {
         let known = SipAccessLookup {
             view: Arc::clone(&self.view),
             phones: Arc::clone(&self.config.phones),
+            time_offset_ms: self.config.time_offset.ms(),
             now_ms,
         };
         self.endpoint.receive(TimestampMs(now_ms), flow, head.bytes, &known);

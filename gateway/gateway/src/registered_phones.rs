@@ -84,6 +84,8 @@ pub(crate) struct SipAccessLookup {
     pub(crate) view: Arc<ClusterConfigView>,
     pub(crate) phones: Arc<RegisteredPhones>,
     pub(crate) now_ms: u64,
+    /// How far the time of the nodes, which issue temporary logins, is ahead of `now_ms`.
+    pub(crate) time_offset_ms: i64,
 }
 
 impl DidAndAuthLookup for SipAccessLookup {
@@ -120,7 +122,10 @@ impl DidAndAuthLookup for SipAccessLookup {
     }
 
     fn temporary_login(&self, user: &str) -> Option<TemporarySipLogin> {
-        self.view.temporary_login(user)
+        let mut login = self.view.temporary_login(user)?;
+        login.expires_at.0 =
+            login.expires_at.0.saturating_add_signed(self.time_offset_ms.saturating_neg());
+        Some(login)
     }
 
     fn trusts_identity(&self, ip: IpAddr) -> bool {

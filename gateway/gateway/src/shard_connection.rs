@@ -69,6 +69,10 @@ struct ShardConnectionState {
     draining: AtomicBool,
     /// Number of other gateways that could take over this gateway's calls.
     failover_targets: AtomicU32,
+    /// True if another gateway has room for calls and a lesser fault.
+    has_healthier_peer: AtomicBool,
+    /// The SIP addresses of the gateways that are up, once the leader has sent them.
+    gateways: ArcSwapOption<Vec<String>>,
     /// The channel to the current leader, if there is one.
     leader: ArcSwapOption<Channel>,
     /// How far the shard's clock is ahead of the gateway's monotonic clock, if that is known.
@@ -151,6 +155,20 @@ impl ShardConnection {
     /// Returns true if another gateway is known to be able to take over the calls.
     pub(crate) fn has_failover_targets(&self) -> bool {
         self.in_sync() && self.state.failover_targets.load(Ordering::Relaxed) > 0
+    }
+
+    /// Returns true if the leader has said that no other gateway can take calls.
+    pub(crate) fn is_only_gateway(&self) -> bool {
+        self.gateways().is_some() && !self.has_failover_targets()
+    }
+
+    pub(crate) fn has_healthier_peer(&self) -> bool {
+        self.state.has_healthier_peer.load(Ordering::Relaxed)
+    }
+
+    /// Returns the SIP addresses of the gateways that were up at the last contact with the leader.
+    pub(crate) fn gateways(&self) -> Option<Arc<Vec<String>>> {
+        self.state.gateways.load_full()
     }
 
     /// Returns the channel to the tenant's leader, if there is one.

@@ -1,7 +1,10 @@
 //! Opens and closes the connection to each tenant's Raft shard as the cluster configuration
 //! changes, and passes the new configuration to the SIP workers and the trunk table.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering},
+};
 
 use arc_swap::ArcSwap;
 use mtls::GrpcChannelPool;
@@ -12,6 +15,7 @@ use crate::{
     dns::SipHost,
     monotonic_clock::MonotonicClock,
     observability::{call_tracing::CallTraceSampler, metrics::GatewayMetrics},
+    own_faults::OwnFaults,
     shard_connection::{OverloadCheck, ShardConnection, ShardConnectionConfig},
     shard_messages::GatewayIdentity,
     sip_trace::SipTraceBuffer,
@@ -25,6 +29,21 @@ pub(crate) const DIRECTORY_SHARD: u32 = 0;
 
 /// The connection to each tenant's Raft shard, by tenant ID. The SIP workers share this map.
 pub(crate) type ShardConnections = Arc<ArcSwap<BTreeMap<u32, ShardConnection>>>;
+
+/// Returns true if the gateway is in contact with the leader of any tenant.
+pub(crate) fn has_any_leader(shards: &ShardConnections) -> bool {
+    shards.load().values().any(ShardConnection::in_sync)
+}
+
+/// Returns true if the gateway is faulty, and leaves new calls to another that can take them.
+pub(crate) fn has_healthier_peer(shards: &ShardConnections, faults: &OwnFaults) -> bool {
+    let shards = shards.load();
+    let mut connected = shards.values().filter(|shard| shard.in_sync()).peekable();
+    match connected.peek() {
+        Some(_) => connected.all(ShardConnection::has_healthier_peer),
+        None => faults.is_cut_off.load(Ordering::Relaxed),
+    }
+}
 
 /// Maintains one connection to a Raft shard for each tenant in the cluster configuration.
 pub(crate) struct ShardConnector {

@@ -116,8 +116,9 @@ async fn probe_once(
     number: u64,
 ) -> Option<()> {
     let address = connect_address(target.address);
-    let options_text =
-        |local: SocketAddr| options_request(target.transport, local, address, number);
+    let options_text = |local: SocketAddr| {
+        options_request(target.transport, local, &format!("sip:{address}"), number)
+    };
     if target.transport == Transport::Udp {
         let socket = UdpSocket::bind(SocketAddr::new(address.ip(), 0)).await.ok()?;
         socket.connect(address).await.ok()?;
@@ -185,16 +186,16 @@ async fn probe_websocket(
     answered.then_some(())
 }
 
-fn options_request(
+pub(crate) fn options_request(
     transport: Transport,
     local: SocketAddr,
-    address: SocketAddr,
+    uri: &str,
     number: u64,
 ) -> String {
     let via = transport.via_name();
     format!(
-        "OPTIONS sip:{address} SIP/2.0\r\nVia: SIP/2.0/{via} {local};branch=z9hG4bKprobe{port}x{number};rport\r\n\
-         Max-Forwards: 1\r\nFrom: <sip:probe@{local}>;tag=probe\r\nTo: <sip:{address}>\r\n\
+        "OPTIONS {uri} SIP/2.0\r\nVia: SIP/2.0/{via} {local};branch=z9hG4bKprobe{port}x{number};rport\r\n\
+         Max-Forwards: 1\r\nFrom: <sip:probe@{local}>;tag=probe\r\nTo: <{uri}>\r\n\
          Call-ID: probe-{port}-{number}-{via}\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n",
         port = local.port(),
     )

@@ -28,10 +28,11 @@ use crate::{
     dns::{DnsResolver, ResolvedAddress, SipHost},
     monotonic_clock::{MonotonicClock, system_time_ms},
     observability::metrics::GatewayMetrics,
+    own_faults::PEER_CHECK_URI,
     reconciler::{LegReconciler, ReconcilerConfig, ReconcilerIo},
     refused_calls::{RefusalReason, RefusedInvite},
     shard_connection::ShardConnection,
-    shard_connector::ShardConnections,
+    shard_connector::{ShardConnections, has_any_leader, has_healthier_peer},
     shard_messages::{CallLocation, ShardCommand},
     sip_trace::SipTraceBuffer,
     speech_recognition::{MachineDetectionSession, RecognitionSession, SpeechRecognizer},
@@ -274,6 +275,7 @@ impl SipWorker {
                     ShardLeaderUpdate::SyncCompleted => {
                         reconciler.on_sync_completed(now_ms, tenant)
                     }
+                    ShardLeaderUpdate::WasLost => reconciler.restore_registrations(now_ms, tenant),
                     ShardLeaderUpdate::Draining(_) => reconciler.set_draining(draining),
                     ShardLeaderUpdate::Gateways(gateways) => reconciler.set_gateways(gateways),
                 }
@@ -305,12 +307,20 @@ impl SipWorker {
             self.log_refusal(now_ms, flow, &head, RefusalReason::STARTING);
             return self.refuse(flow, &head, RETRY_AFTER_SECONDS);
         };
-        let is_new =
-            matches!(head.initial_request(), Some((b"INVITE" | b"OPTIONS" | b"SUBSCRIBE", _)));
+
+        let is_new = match head.initial_request() {
+            Some((b"INVITE", uri)) => !self.admission.is_emergency(uri),
+            Some((method, _)) => matches!(method, b"OPTIONS" | b"SUBSCRIBE"),
+            None => false,
+        };
         if draining && is_new && !reconciler.has_call_for(bytes) {
             self.log_refusal(now_ms, flow, &head, RefusalReason::DRAINING);
             return self.refuse(flow, &head, RETRY_AFTER_SECONDS);
         }
+        if self.fails_health_check(flow, &head) {
+            return self.refuse(flow, &head, RETRY_AFTER_SECONDS);
+        }
+
         // Proxy messages that are meant for another gateway or a phone before applying admission
         // control. The gateway that owns the call runs its own admission control.
         match self
@@ -343,6 +353,18 @@ impl SipWorker {
             }
             AdmissionVerdict::Drop => {}
         }
+    }
+
+    /// Returns true for an OPTIONS request whose sender should send no calls here. A phone is never told
+    /// so, because it may know no other gateway.
+    fn fails_health_check(&self, flow: TransportFlow, head: &MessageHead<'_>) -> bool {
+        let Some((b"OPTIONS", uri)) = head.initial_request() else { return false };
+        if uri == PEER_CHECK_URI.as_bytes() {
+            return !has_any_leader(&self.config.shards);
+        }
+        let view = self.config.directory.load();
+        self.io.has_healthier_peer()
+            && view.as_ref().is_some_and(|view| view.tries_other_gateways(flow.remote.ip()))
     }
 
     /// Applies admission control to a message before it is parsed.
@@ -392,7 +414,8 @@ impl SipWorker {
         // This counter pages an operator, which a scanner's flood must not do.
         let is_from_trunk = || view.as_ref().is_some_and(|view| view.trunk_of(source).is_some());
         let is_call = matches!(head.initial_request(), Some((b"INVITE", _)));
-        if reason == RefusalReason::OVERLOAD && is_call && is_from_trunk() {
+        let is_at_limit = [RefusalReason::OVERLOAD, RefusalReason::TRUNK_RATE].contains(&reason);
+        if is_at_limit && is_call && is_from_trunk() {
             self.config.reconciler.metrics.calls_refused.inc();
         }
 
@@ -670,8 +693,13 @@ impl ReconcilerIo for SipWorkerIo {
         self.recognizer.detect_machine(session);
     }
 
-    fn system_time_ms(&self) -> u64 {
-        system_time_ms()
+    fn shard_time_ms(&self, tenant: u32, now_ms: u64) -> u64 {
+        let offset_ms = self.shards.load().get(&tenant).and_then(ShardConnection::clock_offset_ms);
+        offset_ms.map_or_else(system_time_ms, |offset_ms| now_ms.saturating_add_signed(offset_ms))
+    }
+
+    fn has_healthier_peer(&self) -> bool {
+        has_healthier_peer(&self.shards, &self.metrics.faults)
     }
 
     fn has_capacity(&self, tenant: u32) -> bool {

@@ -46,6 +46,8 @@ const CLOSE_QUEUE_MAX: usize = 64;
 /// Pause after an accept error, such as running out of file descriptors. Existing connections are
 /// unaffected.
 const ACCEPT_PAUSE_MS: u64 = 20;
+/// The file descriptors that inbound connections leave for RTP, the health endpoints and the nodes.
+const RESERVED_DESCRIPTORS: u64 = 32;
 
 /// A handle for sending SIP messages over TCP, TLS and WebSocket connections. It is cheap to clone.
 #[derive(Clone)]
@@ -142,7 +144,7 @@ async fn run(
     // Dropping this `JoinSet` aborts the listeners' accept tasks when the connection manager ends.
     let mut accept_tasks = JoinSet::new();
     for listener in listeners {
-        accept_tasks.spawn(accept(listener, arrived.clone()));
+        accept_tasks.spawn(accept(listener, arrived.clone(), Arc::clone(&config.metrics)));
     }
     let server_names = TlsServerNames::new(Arc::clone(&config.trunks), config.limits.tls_names_max);
     let mut manager = TcpConnectionManager {
@@ -168,10 +170,17 @@ async fn run(
 }
 
 /// Accepts connections on one listener for ever.
-async fn accept(listener: SipListener, arrived: mpsc::Sender<AcceptedTcpConnection>) {
+async fn accept(
+    listener: SipListener,
+    arrived: mpsc::Sender<AcceptedTcpConnection>,
+    metrics: Arc<GatewayMetrics>,
+) {
     let transport = listener.transport;
     loop {
         match listener.socket.accept().await {
+            Ok((stream, _)) if media::descriptors_left(&stream) < RESERVED_DESCRIPTORS => {
+                metrics.connections_refused.inc();
+            }
             Ok((stream, remote)) => {
                 if arrived
                     .send(AcceptedTcpConnection {
@@ -203,6 +212,10 @@ impl TcpConnectionManager {
             || from_address >= self.config.limits.connections_per_address_max
         {
             self.config.metrics.connections_refused.inc();
+            let view = self.config.directory.load();
+            if view.as_ref().is_some_and(|view| view.trunk_of(remote.ip()).is_some()) {
+                self.config.metrics.calls_refused.inc();
+            }
             tracing::debug!("closing a SIP connection: connection limit reached");
             return;
         }

@@ -42,7 +42,7 @@ pub(crate) use route_retry::{
     is_called_party_cause, is_definite_rejection, is_rejection, should_retry,
 };
 pub(crate) use trunk_call_limits::{TrunkCallSlot, TrunkLimitError};
-pub(crate) use trunk_condition::TrunkCondition;
+pub(crate) use trunk_condition::{TrunkChecks, TrunkCondition};
 
 /// Maximum number of routes tried per call.
 const ROUTES_MAX: usize = 8;

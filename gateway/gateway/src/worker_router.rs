@@ -80,6 +80,8 @@ pub(crate) enum ShardLeaderUpdate {
     Orders(Vec<Order>),
     /// The leader has sent the desired state of every call leg on this gateway.
     SyncCompleted,
+    /// The shard had lost this gateway, and has removed the registrations of its connections.
+    WasLost,
     /// The cluster has started (true) or stopped (false) draining this gateway.
     Draining(bool),
     /// The SIP addresses of all gateways as `host:port`.

@@ -94,6 +94,7 @@ pub use prompt_store::{
     BEEP, CONFIRMATION_TONE, ERROR_TONE, MUSIC, PAUSE_TONE, PROMPTS_SECONDS_MAX, RINGING,
 };
 pub use recording_pause::{PauseCause, PauseEffect};
+pub use rtp_ports::descriptors_left;
 pub use speech_tap::{TappedAudio, TappedAudioSender};
 pub use voice_bot::{BotAudioHandle, BotMediaPort, VoiceBotInputFrame, bot_channel};
 pub use voicemail_recorder::RecordedAudioSender;

@@ -187,6 +187,15 @@ impl MediaPlane {
         self.shared.identity.fingerprint
     }
 
+    /// Checks that a few more legs could be opened, with file descriptors to spare.
+    ///
+    /// # Errors
+    ///
+    /// Fails as [`MediaPlane::open`] soon would.
+    pub fn check_headroom(&self) -> Result<(), MediaError> {
+        self.shared.ports.check_headroom()
+    }
+
     /// Returns the number of open legs.
     pub fn open_legs(&self) -> usize {
         self.shared.ports.open_legs()

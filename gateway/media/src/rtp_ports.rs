@@ -4,8 +4,10 @@
 use std::collections::{HashMap, VecDeque};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::ops::RangeInclusive;
+use std::os::fd::AsRawFd;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use nix::sys::resource::{Resource, getrlimit};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::media_error::MediaError;
@@ -21,6 +23,13 @@ const BLOCKED_BY_BROWSERS: [u16; 19] = [
     1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669,
     6679, 6697, 10080,
 ];
+
+/// The ports and file descriptors that a healthy gateway has left. It reports a fault before they run
+/// out, so that emergency calls and transfers still find some.
+const HEADROOM_PORTS: usize = 4;
+const HEADROOM_DESCRIPTORS: u64 = 64;
+/// The file descriptors that RTP leaves for the health endpoints, the nodes and the spool.
+const RESERVED_DESCRIPTORS: u64 = 16;
 
 const EMFILE: i32 = 24;
 const ENFILE: i32 = 23;
@@ -86,6 +95,23 @@ impl RtpPortPool {
         Ok(RtpPortAllocation::New(port, socket))
     }
 
+    /// Binds the next few ports and closes them again, without changing their order.
+    pub(crate) fn check_headroom(&self) -> Result<(), MediaError> {
+        let mut table = self.table();
+        let mut skipped = Vec::new();
+        let mut opened = Vec::new();
+        let result = (0..HEADROOM_PORTS).try_for_each(|_| {
+            let (port, socket) = self.open_next(&mut table, &mut skipped)?;
+            let has_descriptors = descriptors_left(&socket) >= HEADROOM_DESCRIPTORS;
+            opened.push((port, socket));
+            has_descriptors.then_some(()).ok_or(MediaError::OpenFiles)
+        });
+
+        skipped.into_iter().for_each(|port| table.free(port));
+        opened.into_iter().rev().for_each(|(port, _)| table.queue_of(port).push_front(port));
+        result
+    }
+
     /// Removes a leg's port assignment, and returns false if it had none. The port cannot be reused
     /// until its socket is closed and [`RtpPortPool::release`] is called.
     pub(crate) fn remove_leg(&self, key: MediaLegId) -> bool {
@@ -135,6 +161,9 @@ impl RtpPortPool {
     fn bind(&self, port: u16) -> std::io::Result<UdpSocket> {
         let address = SocketAddr::new(self.ip, port);
         let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
+        if descriptors_left(&socket) < RESERVED_DESCRIPTORS {
+            return Err(std::io::Error::from_raw_os_error(EMFILE));
+        }
         socket.set_nonblocking(true)?;
         socket.set_recv_buffer_size(self.receive_buffer_bytes)?;
         socket.bind(&address.into())?;
@@ -149,8 +178,19 @@ impl RtpPortPool {
 
 impl RtpPortTable {
     fn free(&mut self, port: u16) {
-        if port.is_multiple_of(2) { self.even.push_back(port) } else { self.odd.push_back(port) }
+        self.queue_of(port).push_back(port);
     }
+
+    fn queue_of(&mut self, port: u16) -> &mut VecDeque<u16> {
+        if port.is_multiple_of(2) { &mut self.even } else { &mut self.odd }
+    }
+}
+
+/// Returns how many more files the process can open at most, given one that it has just opened. POSIX
+/// assigns the lowest free descriptor, so all lower ones are in use.
+pub fn descriptors_left(newest: &impl AsRawFd) -> u64 {
+    let limit = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
+    limit.saturating_sub(u64::from(newest.as_raw_fd().unsigned_abs()) + 1)
 }
 
 /// Returns warnings for the operator if the RTP port range overlaps the kernel's ephemeral ports or

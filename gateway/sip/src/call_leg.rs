@@ -207,6 +207,8 @@ pub(crate) struct EstablishedLeg {
     pub(crate) dns_deadline: TimestampMs,
     /// True if the previous gateway can take the leg back, so that a rejected re-INVITE must not end it.
     pub(crate) may_return: bool,
+    /// How often the re-INVITE after a failover has been repeated without the usual back-off.
+    pub(crate) quick_retries: u8,
     /// The incoming REFER that is in progress.
     pub(crate) refer: Option<Box<PendingRefer>>,
     /// The DTMF digits to send by INFO, with their durations in milliseconds. The first one has been

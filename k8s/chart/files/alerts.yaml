@@ -3,6 +3,9 @@
 # Every aggregation keeps the target label `cordboard_cluster`, so that a healthy cluster cannot hide an outage of another.
 # A Prometheus that watches one cluster does not need the label.
 #
+# `increase` misses what a new pod counts before its first scrape. The critical rules about single events therefore also
+# read the plain counter while the process is younger than their window.
+#
 # Each `runbook_url` is relative to the source tree. Replace `docs/alerts.md` with the address of your copy of that page,
 # which the chart value `monitoring.runbookUrl` does.
 groups:
@@ -31,6 +34,14 @@ groups:
         annotations:
           summary: "No gateway is running: no call can be made or received"
           runbook_url: docs/alerts.md#cordboardnogateways
+      - alert: CordboardNoGatewayReady
+        # Carriers and load balancers stop sending calls to such gateways, so no refusal is counted.
+        expr: max by (cordboard_cluster) (cordboard_gateway_ready) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No gateway is ready for new calls: read the reason at their /ready endpoints"
+          runbook_url: docs/alerts.md#cordboardnogatewayready
       - alert: CordboardNoDesks
         # Desks are optional, so this alert fires only if a desk was scraped during the last day.
         expr: >-
@@ -83,6 +94,24 @@ groups:
         annotations:
           summary: "Prometheus cannot reach {{ $value }} of the cluster's nodes: another failure can cause a loss of quorum"
           runbook_url: docs/alerts.md#cordboardnodegone
+      - alert: CordboardPeerUnreachable
+        expr: >-
+          rate(cordboard_node_peer_connection_failures_total[1m]) > 0
+          unless on (cordboard_cluster) ALERTS{alertname="CordboardNodeGone"}
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot connect to another node that is running: check its log"
+          runbook_url: docs/alerts.md#cordboardpeerunreachable
+      - alert: CordboardFileDescriptorsLow
+        expr: >-
+          process_open_fds / process_max_fds > 0.9
+          and on (job, instance) {__name__=~"cordboard_(node|gateway|desk|worker)_build_info"}
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Process {{ $labels.instance }} is running out of file descriptors: raise its limit of open files"
+          runbook_url: docs/alerts.md#cordboardfiledescriptorslow
       - alert: CordboardReplicaBehind
         expr: >-
           max by (cordboard_cluster, shard) (cordboard_node_shard_applied_index)
@@ -174,6 +203,13 @@ groups:
         annotations:
           summary: "Webhook {{ $labels.webhook }} of tenant {{ $labels.tenant_name }} is not receiving its events: run cordctl webhook list for the reason"
           runbook_url: docs/alerts.md#cordboardwebhookdelayed
+      - alert: CordboardGatewayFaulty
+        expr: cordboard_gateway_faulty == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Gateway {{ $labels.instance }} has a fault of its own, and leaves new calls to healthier gateways"
+          runbook_url: docs/alerts.md#cordboardgatewayfaulty
       - alert: CordboardGatewayBehind
         expr: >-
           cordboard_gateway_directory_version
@@ -186,10 +222,13 @@ groups:
       # A gateway that is starting or draining refuses calls on purpose, which matters only if no other takes them.
       - alert: CordboardCallsRefused
         expr: >-
-          sum by (cordboard_cluster) (rate(cordboard_gateway_calls_refused_total[5m])) > 0
+          sum by (cordboard_cluster) (increase(cordboard_gateway_calls_refused_total[5m]) > 0
+          or cordboard_gateway_calls_refused_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 300)
           or (sum by (cordboard_cluster) (rate(cordboard_gateway_calls_rejected_total{cause="unavailable"}[1m])) > 0
           unless sum by (cordboard_cluster) (rate(cordboard_gateway_calls_offered_total[1m])) > 0)
-        for: 1m
+        # The last call that was taken stays in its window for up to a minute.
+        for: 45s
         labels: { severity: critical }
         annotations:
           summary: "Gateways are turning new calls away: run cordctl call list --refused for the reason"
@@ -202,7 +241,10 @@ groups:
           summary: "Gateway {{ $labels.instance }} is rejecting new calls because its media threads are full"
           runbook_url: docs/alerts.md#cordboardmediaoverloaded
       - alert: CordboardPagesOld
-        expr: rate(cordboard_desk_watches_lost_total[2m]) > 0.1 * avg_over_time(cordboard_desk_pages[2m])
+        # The tabs that share a stream wait while it is down. The others each retry their own.
+        expr: >-
+          cordboard_desk_tabs_waiting > 0.5 * cordboard_desk_pages
+          or rate(cordboard_desk_watches_lost_total[2m]) > 0.1 * avg_over_time(cordboard_desk_pages[2m])
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -237,7 +279,10 @@ groups:
           summary: "RTP packet loss is high: 5% of call legs lose at least {{ $value | humanizePercentage }} of {{ $labels.way }} audio"
           runbook_url: docs/alerts.md#cordboardsoundbad
       - alert: CordboardPortsMissing
-        expr: increase(cordboard_gateway_media_ports_missing_total[5m]) > 0
+        expr: >-
+          increase(cordboard_gateway_media_ports_missing_total[5m]) > 0
+          or cordboard_gateway_media_ports_missing_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 300
         labels: { severity: critical }
         annotations:
           summary: "Gateway {{ $labels.instance }} has run out of RTP ports and is dropping calls: widen its RTP port range"
@@ -349,12 +394,41 @@ groups:
       - alert: CordboardHistoryRecordsDropped
         # A gap is counted only when the export resumes, so a full buffer fires the alert too.
         expr: >-
-          sum by (cordboard_cluster) (increase(cordboard_node_history_gaps_total[1h])) > 0
+          sum by (cordboard_cluster) (increase(cordboard_node_history_gaps_total[1h]) > 0
+          or cordboard_node_history_gaps_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 3600)
           or max by (cordboard_cluster) (cordboard_node_history_buffer_ratio) >= 1
         labels: { severity: critical }
         annotations:
           summary: "Records were lost before they reached the history database"
           runbook_url: docs/alerts.md#cordboardhistoryrecordsdropped
+      - alert: CordboardDataLost
+        expr: max by (cordboard_cluster) (cordboard_node_data_losses) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Data was lost: run cordctl status to see what and from when"
+          runbook_url: docs/alerts.md#cordboarddatalost
+      - alert: CordboardRecordingsQuarantined
+        expr: max by (cordboard_cluster) (cordboard_node_quarantined_recordings) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} recordings without a call record wait for an admin"
+          runbook_url: docs/alerts.md#cordboardrecordingsquarantined
+      - alert: CordboardJournalShort
+        expr: min by (cordboard_cluster) (cordboard_node_journal_forecast_seconds) < 7 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "At the current rate, the journal covers database backups of only the last {{ $value | humanizeDuration }}"
+          runbook_url: docs/alerts.md#cordboardjournalshort
+      - alert: CordboardDirectoryLarge
+        expr: max by (cordboard_cluster) (cordboard_node_directory_size_bytes) > 256 * 1024 * 1024
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The directory has grown to {{ $value | humanize1024 }}B"
+          runbook_url: docs/alerts.md#cordboarddirectorylarge
       - alert: CordboardHistoryWorkerRefused
         expr: max by (cordboard_cluster) (cordboard_node_history_refused_workers) > 0
         for: 5m
@@ -369,6 +443,13 @@ groups:
         annotations:
           summary: "Expired rows cannot be deleted from the history database"
           runbook_url: docs/alerts.md#cordboardhistoryretentionfailing
+      - alert: CordboardRecordingSpoolShort
+        expr: cordboard_gateway_recording_spool_left_seconds < 600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The recording spool of gateway {{ $labels.instance }} has room for only {{ $value | humanizeDuration }}"
+          runbook_url: docs/alerts.md#cordboardrecordingspoolshort
       - alert: CordboardRecordingSpoolFilling
         expr: cordboard_gateway_recording_spool_bytes / (cordboard_gateway_recording_spool_limit_bytes > 0) >= 0.25
         for: 1m
@@ -387,19 +468,28 @@ groups:
           summary: "The recording spool of gateway {{ $labels.instance }} will be full within ten minutes: repair the recording store"
           runbook_url: docs/alerts.md#cordboardrecordingspoolalmostfull
       - alert: CordboardRecordingSpoolAbandoned
-        expr: max by (cordboard_cluster) (increase(cordboard_node_recording_spools_abandoned_total[1h])) > 0
+        expr: >-
+          max by (cordboard_cluster) (increase(cordboard_node_recording_spools_abandoned_total[1h]) > 0
+          or cordboard_node_recording_spools_abandoned_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 3600)
         labels: { severity: critical }
         annotations:
           summary: "A gateway has stopped with recorded audio that is not in the recording store"
           runbook_url: docs/alerts.md#cordboardrecordingspoolabandoned
       - alert: CordboardRecordingAudioDropped
-        expr: increase(cordboard_gateway_recording_dropped_seconds_total[10m]) > 0
+        expr: >-
+          increase(cordboard_gateway_recording_dropped_seconds_total[10m]) > 0
+          or cordboard_gateway_recording_dropped_seconds_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 600
         labels: { severity: critical }
         annotations:
           summary: "Gateway {{ $labels.instance }} has dropped audio of call recordings ({{ $labels.cause }})"
           runbook_url: docs/alerts.md#cordboardrecordingaudiodropped
       - alert: CordboardRecordingStoreMissing
-        expr: increase(cordboard_gateway_recordings_without_store_total[10m]) > 0
+        expr: >-
+          increase(cordboard_gateway_recordings_without_store_total[10m]) > 0
+          or cordboard_gateway_recordings_without_store_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 600
         labels: { severity: critical }
         annotations:
           summary: "Gateway {{ $labels.instance }} cannot record calls, because it has no --recording-store"
@@ -419,7 +509,10 @@ groups:
           summary: "Recordings or voicemails have waited for their transcripts for more than 30 minutes"
           runbook_url: docs/alerts.md#cordboardtranscriptbacklog
       - alert: CordboardRecordingDamaged
-        expr: sum by (cordboard_cluster) (increase(cordboard_worker_recording_damaged_objects_total[1h])) > 0
+        expr: >-
+          sum by (cordboard_cluster) (increase(cordboard_worker_recording_damaged_objects_total[1h]) > 0
+          or cordboard_worker_recording_damaged_objects_total > 0
+          and on (job, instance) time() - process_start_time_seconds < 3600)
         labels: { severity: critical }
         annotations:
           summary: "A worker has found a damaged or altered object in the recording store"

@@ -16,6 +16,7 @@ use super::{
     chunk_builder::ChunkBuilder,
     chunk_queue::{ChunkQueue, EncryptedChunk},
     recording_clock::RecordingClock,
+    spool_reporter::AbandonedAudio,
     upload_groups::{CaptureId, SharedObject, UploadGroups},
     uploader::Uploader,
 };
@@ -106,14 +107,15 @@ impl RecordingLoop {
         }
     }
 
-    /// Runs until `stop` gives the deadline for uploading the spool. Returns the number of recordings
-    /// with audio that is not in the store by then.
+    /// Runs until `stop` gives the deadline for uploading the spool. Returns the audio
+    /// that is not in the store by then.
     pub(super) async fn run(
         mut self,
         mut changes: UnboundedReceiver<LeaseChange>,
         mut stop: oneshot::Receiver<Instant>,
-    ) -> usize {
+    ) -> AbandonedAudio {
         tokio::spawn(Arc::clone(&self.uploader).upload_spool());
+        tokio::spawn(Arc::clone(&self.uploader).run_checks(self.gateway.clone()));
         let deadline = loop {
             // A busy loop polls the channel, so that SIP workers need no system call to wake it.
             let is_idle = self.is_idle();
@@ -124,7 +126,10 @@ impl RecordingLoop {
             }
         };
         self.finish(&mut changes, deadline).await;
-        self.log_abandoned_audio()
+        AbandonedAudio {
+            recordings: self.log_abandoned_audio(),
+            from_ms: self.uploader.spooled_since_ms(),
+        }
     }
 
     /// Ends all recordings, and uploads their last chunks and the spool.

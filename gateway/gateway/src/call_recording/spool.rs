@@ -3,6 +3,8 @@
 //! A file appears atomically and is named after its object, so the folder is the spool's only state.
 //! Files are not synced. A chunk that a power failure damages becomes a gap in its recording.
 
+mod checks;
+
 use std::{
     collections::{HashMap, VecDeque},
     fs, io,
@@ -47,6 +49,10 @@ struct SpoolState {
     queue: VecDeque<SpoolEntry>,
     /// The size of all files, including those that are being written or uploaded.
     used_bytes: u64,
+    /// The space that all chunks since the start would have needed, whether or not they were spooled.
+    recorded_bytes: u64,
+    /// The start of the oldest chunk since the spool was last empty.
+    oldest_ms: Option<u64>,
     /// Each recording's share of `used_bytes`.
     recordings: HashMap<RecordingId, u64>,
 }
@@ -101,8 +107,17 @@ impl Spool {
         self.lock().used_bytes == 0
     }
 
+    pub(super) fn oldest_ms(&self) -> Option<u64> {
+        self.lock().oldest_ms
+    }
+
     pub(super) fn bytes_by_recording(&self) -> HashMap<RecordingId, u64> {
         self.lock().recordings.clone()
+    }
+
+    /// Counts a new chunk towards the rate at which an outage would fill the spool.
+    pub(super) fn count_recorded(&self, chunk: &EncryptedChunk) {
+        self.lock().recorded_bytes += (chunk.object.len() as u64).next_multiple_of(BLOCK_BYTES);
     }
 
     /// Writes a chunk to the disk, but does not queue it for an upload yet.
@@ -166,6 +181,7 @@ impl Spool {
     }
 
     fn reserve(&self, state: &mut SpoolState, entry: &SpoolEntry) {
+        state.oldest_ms = state.oldest_ms.into_iter().chain([entry.name.from_ms]).min();
         *state.recordings.entry(entry.recording()).or_default() += entry.disk_bytes;
         self.set_used(state, state.used_bytes + entry.disk_bytes);
     }
@@ -182,6 +198,7 @@ impl Spool {
 
     fn set_used(&self, state: &mut SpoolState, used_bytes: u64) {
         state.used_bytes = used_bytes;
+        state.oldest_ms.take_if(|_| used_bytes == 0);
         self.metrics.recording.spool_bytes.set(used_bytes.cast_signed());
     }
 

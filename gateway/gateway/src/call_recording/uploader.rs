@@ -6,6 +6,7 @@
 
 use std::{
     collections::HashMap,
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     pin::pin,
     sync::{
         Arc,
@@ -16,10 +17,17 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::join_all;
-use health::DependencyKind;
+use health::{
+    DependencyKind,
+    checks::{probe_name, probe_path},
+};
 use media::RecordingId;
 use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
-use tokio::time::{sleep, timeout};
+use proto::v1::{GatewayFault, StoreProbe};
+use tokio::{
+    sync::Semaphore,
+    time::{sleep, timeout},
+};
 
 use super::{
     chunk_queue::EncryptedChunk,
@@ -42,6 +50,9 @@ const SPOOL_UPLOADS_MAX: usize = 8;
 /// chunk, one shared object and one spooled chunk at a time, until an upload succeeds.
 const FAILURES_MAX: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum number of probes that wait for the store. A write to a folder cannot be cancelled.
+const PROBES_MAX: usize = 4;
 
 pub(super) struct Uploader {
     store: Arc<dyn ObjectStore>,
@@ -63,6 +74,7 @@ impl Uploader {
         metrics: Arc<GatewayMetrics>,
     ) -> Self {
         metrics.health.declare(DependencyKind::RecordingStore.single());
+        metrics.faults.is_store_unproven.store(true, Relaxed);
         Self {
             store,
             root,
@@ -78,6 +90,11 @@ impl Uploader {
 
     pub(super) fn is_spool_empty(&self) -> bool {
         self.spool.is_empty()
+    }
+
+    /// Returns a time before which the spool has no audio.
+    pub(super) fn spooled_since_ms(&self) -> Option<u64> {
+        self.spool.oldest_ms()
     }
 
     /// Returns the disk space that each recording uses in the spool.
@@ -112,15 +129,22 @@ impl Uploader {
         chunks: &[&EncryptedChunk],
         (uploads, uploads_max): (&AtomicUsize, usize),
     ) -> Vec<bool> {
+        chunks.iter().for_each(|chunk| self.spool.count_recorded(chunk));
         let mut copies: Vec<Option<SpoolEntry>> = chunks.iter().map(|_| None).collect();
         let uploads_max = if self.is_store_down() { 1 } else { uploads_max };
         if uploads.load(Relaxed) < uploads_max {
             uploads.fetch_add(1, Relaxed);
             // A slow upload is not cancelled. That would not stop a write to a folder, and it would
             // waste what a congested network has already carried.
-            let mut upload = pin!(self.upload(name, object.clone(), chunks.len()));
+            let mut upload = pin!(async {
+                let is_uploaded = self.upload(name, object.clone(), chunks.len()).await;
+                // The slot must not wait for the copy, whose disk may hang.
+                uploads.fetch_sub(1, Relaxed);
+                is_uploaded
+            });
             let is_uploaded = match timeout(SLOW_UPLOAD, &mut upload).await {
                 Ok(is_uploaded) => is_uploaded,
+                Err(_) if self.metrics.faults.has(GatewayFault::Spool) => upload.await,
                 Err(_) => {
                     let copying = join_all(chunks.iter().map(|chunk| self.spool.write(chunk)));
                     let (is_uploaded, written) = tokio::join!(upload, copying);
@@ -128,7 +152,6 @@ impl Uploader {
                     is_uploaded
                 }
             };
-            uploads.fetch_sub(1, Relaxed);
 
             if is_uploaded {
                 join_all(copies.into_iter().flatten().map(|entry| self.spool.remove(entry))).await;
@@ -201,9 +224,7 @@ impl Uploader {
 
     /// Writes an object that holds this many chunks. Returns true if the store has confirmed it.
     pub(super) async fn upload(&self, name: &str, object: Bytes, chunks: usize) -> bool {
-        let relative = Path::from(name);
-        let path: Path = self.root.parts().chain(relative.parts()).collect();
-        let Err(error) = self.put(&path, object).await else {
+        let Err(error) = self.put(&self.path(name), object).await else {
             self.metrics.recording.objects_written.inc();
             self.metrics.recording.chunks_uploaded.inc_by(chunks as u64);
             if self.consecutive_failures.swap(0, Relaxed) >= FAILURES_MAX {
@@ -221,6 +242,43 @@ impl Uploader {
             );
         }
         false
+    }
+
+    /// Checks the spool, and probes the store when the nodes ask for that, while the thread runs.
+    pub(super) async fn run_checks(self: Arc<Self>, gateway: String) {
+        // A gateway may not delete, so it always writes the same object.
+        let id = BuildHasherDefault::<DefaultHasher>::default().hash_one(gateway);
+        let probe = StoreProbe { created_s: 0, id, is_from_gateway: true };
+        let slots = Arc::new(Semaphore::new(PROBES_MAX));
+        let probing = async {
+            loop {
+                self.metrics.faults.store_probe.notified().await;
+                let store = DependencyKind::RecordingStore.single();
+                let writing = self.write_probe(&probe, Arc::clone(&slots));
+                match health::checks::within(PROBE_TIMEOUT, writing).await {
+                    Ok(()) => self.metrics.health.record_success(store),
+                    Err(error) => self.metrics.health.record_failure(store, &error),
+                }
+            }
+        };
+        tokio::join!(self.spool.run_checks(), probing);
+    }
+
+    async fn write_probe(&self, probe: &StoreProbe, slots: Arc<Semaphore>) -> Result<(), String> {
+        let slot = slots.acquire_owned().await;
+        let store = Arc::clone(&self.store);
+        let path = self.path(&probe_path(probe));
+        let contents = probe_name(probe);
+        let writing = tokio::spawn(async move {
+            let _slot = slot;
+            store.put(&path, contents.into()).await
+        });
+        let written = writing.await.map_err(|error| error.to_string())?;
+        written.map(drop).map_err(|error| mtls::describe_transport_error(&error))
+    }
+
+    fn path(&self, name: &str) -> Path {
+        self.root.parts().chain(Path::from(name).parts()).collect()
     }
 
     /// Writes an object, and records the outcome in the store's health.

@@ -14,7 +14,11 @@ use proto::{RefusalCause, v1::command::Kind};
 use sip::StartLine;
 use telemetry::CertificateMetrics;
 
-use crate::{admission_control::AdmissionStats, shard_messages::ShardCommand, trunks::TrunkStatus};
+pub(crate) use self::recording_metrics::DroppedAudio;
+use crate::{
+    admission_control::AdmissionStats, own_faults::OwnFaults, shard_messages::ShardCommand,
+    trunks::TrunkStatus,
+};
 
 use super::call_tracing::CallTraceSampler;
 
@@ -143,6 +147,9 @@ pub(crate) struct GatewayMetrics {
     pub(crate) hep_packets_dropped: Counter,
     pub(crate) shard_sessions: Counter,
     pub(crate) commands_pending: Gauge<i64, AtomicI64>,
+    pub(crate) ready: Gauge<i64, AtomicI64>,
+    pub(crate) faults: OwnFaults,
+    pub(crate) faulty: Gauge<i64, AtomicI64>,
     pub(crate) prompts_missing: Gauge<i64, AtomicI64>,
     pub(crate) admission_rate: Gauge<i64, AtomicI64>,
     pub(crate) directory_version: Gauge<i64, AtomicI64>,
@@ -190,7 +197,8 @@ impl GatewayMetrics {
         let calls_refused = counter(
             "calls_refused",
             "Incoming calls that the gateway refused because a capacity limit was reached, the caller's RTP address \
-             was not allowed, or the cluster rejected the call or did not answer in time",
+             was not allowed, or the cluster rejected the call or did not answer in time. A trunk's refused \
+             connection counts as one call",
         );
         let calls_out_refused = counter(
             "calls_out_refused",
@@ -262,6 +270,9 @@ impl GatewayMetrics {
             "commands_pending",
             "Commands (such as call events) that the gateway has sent to the cluster and that have no reply yet",
         );
+        let ready = gauge("ready", "1 if the gateway passes its `/ready` probe, otherwise 0");
+        let faulty =
+            gauge("faulty", "1 if the gateway has a fault of its own, which its log names");
         let prompts_missing = gauge(
             "prompts_missing",
             "Prompts whose audio this gateway has not loaded yet. Callers hear two tones in place of a missing prompt",
@@ -318,6 +329,9 @@ impl GatewayMetrics {
             hep_packets_dropped,
             shard_sessions,
             commands_pending,
+            ready,
+            faults: OwnFaults::default(),
+            faulty,
             prompts_missing,
             admission_rate,
             directory_version,

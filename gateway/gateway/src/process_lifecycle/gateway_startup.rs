@@ -30,9 +30,9 @@ use crate::{
     doctor_checks::DoctorChecks,
     egress_policy::ClusterOwnAddresses,
     failover_check::FailoverCheck,
-    grpc_channels, health_endpoints,
+    fault_checks, grpc_channels, health_endpoints,
     listening_sockets::{ListeningAddresses, ListeningSockets, probe_targets},
-    monotonic_clock::MonotonicClock,
+    monotonic_clock::{ClusterTimeOffset, MonotonicClock},
     observability::{
         call_tracing::{CallTraceSampler, RefusalSpan, start_exporter},
         metrics::GatewayMetrics,
@@ -306,6 +306,7 @@ impl GatewayStartupContext {
                 phones: Arc::clone(&services.phones),
                 prompts: services.prompts.clone(),
                 call_recorder: Arc::clone(&self.call_recorder),
+                time_offset: status.time_offset.clone(),
             },
             directory: self.directory(),
             router: self.router.clone(),
@@ -411,6 +412,7 @@ impl GatewayStartupContext {
             Arc::clone(&self.refused_calls),
             self.directory(),
             self.status.clock,
+            self.status.time_offset.clone(),
         ));
     }
 
@@ -450,6 +452,7 @@ impl GatewayStartupContext {
             nodes: self.config.nodes.clone(),
             directory: self.directory(),
             clock: self.status.clock,
+            time_offset: self.status.time_offset.clone(),
             metrics: self.metrics(),
         };
         if self.config.recording_store.is_some() {
@@ -468,6 +471,7 @@ impl GatewayStartupContext {
         bots: &Arc<VoiceBotManager>,
     ) {
         self.tasks.spawn(Arc::clone(&self.status.probe).run());
+        self.tasks.spawn(fault_checks::run(Arc::clone(&self.status), self.bound.sip.ip()));
         if let Some(http) = http {
             self.tasks.spawn(telemetry::serve_health(
                 http,
@@ -507,6 +511,7 @@ fn new_status(
         probe: SipListenerProbe::new(probe_settings, probe_targets(config, bound, tls)),
         trunks: Arc::default(),
         clock: MonotonicClock::start(),
+        time_offset: ClusterTimeOffset::default(),
         cluster_tls: config.trust.clone(),
         sip_tls: tls.cloned(),
         prompts_loaded: Arc::default(),

@@ -100,8 +100,10 @@ impl LegReconciler {
         dial: &v1::DialOut,
         dial_by_ms: u64,
     ) {
-        // The deadline is in system time, which may have been corrected since the gateway started.
-        let dial_by_ms = dial_by_ms.saturating_add(now_ms).saturating_sub(self.io.system_time_ms());
+        // The deadline is in the shard's time, and this machine's clock may be wrong.
+        let Some(leg) = self.legs.get(&key) else { return };
+        let shard_ms = self.io.shard_time_ms(leg.tenant, now_ms);
+        let dial_by_ms = dial_by_ms.saturating_add(now_ms).saturating_sub(shard_ms);
         if !self.campaign_legs.admit(now_ms, key, dial_by_ms) {
             let is_not_dialled = self.campaign_legs.is_not_dialled(key);
             let cause = if is_not_dialled { EndCause::Unreachable } else { EndCause::Lost };

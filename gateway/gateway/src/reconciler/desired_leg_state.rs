@@ -87,6 +87,9 @@ impl LegReconciler {
         // The leg has ended, so ignore its desired state. Still take the latest addresses of the
         // agent's phone, because a BYE may be waiting to be delivered to it.
         if !leg.is_active() {
+            if matches!(order.want, Some(LegInstruction::Yield(it)) if it.is_reached) {
+                self.stop_prompts(key);
+            }
             return self.set_phone_routes(now_ms, id, order.ways);
         }
 

@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use media::MediaLegId;
+use media::{AudioSources, MediaLegId};
 use proto::v1::{
     self, Order, PhoneRoute, RejectionCode, command::Kind, leg_failover::PendingInvite,
 };
@@ -312,6 +312,15 @@ impl LegReconciler {
         self.apply_recording(key, None);
         self.config.metrics.legs_yielded.inc();
         self.yielded.push_back((now_ms + YIELD_GRACE_MS, key, generation));
+    }
+
+    /// Stops playing to a yielded leg that the new gateway has reached, because a party that gets two
+    /// streams may keep the wrong one. The relay continues for a party that has not moved yet.
+    pub(super) fn stop_prompts(&mut self, key: MediaLegId) {
+        let Some(leg) = self.legs.get(&key).filter(|leg| leg.port.is_some()) else { return };
+        let relay = AudioSources { prompt: None, legs: leg.audio_sources.legs.clone() };
+        self.set_audio_sources(key, &Arc::new(relay));
+        self.media.announce(key, u32::MAX, &[], false);
     }
 
     /// Closes the legs that moved to another gateway more than `YIELD_GRACE_MS` ago.

@@ -241,11 +241,8 @@ impl LegReconciler {
 
         // A trunk that is healthy may still not know an emergency number.
         let tries_next = failed || policy == DialPolicy::Emergency && is_rejection(cause, status);
-        // Do not retry a leg that is being ended, or while the gateway is draining.
-        if !tries_next
-            || leg.cause.is_some()
-            || self.drain_state != super::GatewayDrainState::Serving
-        {
+        // Do not retry a leg that is being ended.
+        if !tries_next || leg.cause.is_some() {
             return false;
         }
         self.stop_early_media(key);

@@ -24,24 +24,36 @@ const NAT_PHONES_MAX: usize = 50_000;
 /// Registered contacts by connection and by NAT address.
 #[derive(Default)]
 pub(super) struct SipFlowRegistrations {
-    by_connection: BTreeMap<u64, Vec<(u32, v1::RegisterContact)>>,
+    by_connection: BTreeMap<u64, Vec<ConnectionContact>>,
     /// Registration expiry and contact of each phone behind NAT, by its public address.
     behind_nat: HashMap<SocketAddr, (u64, String)>,
     /// Time of the next keep-alive for each phone behind NAT.
     keepalive_queue: VecDeque<(u64, SocketAddr)>,
 }
 
+/// A contact that is reachable only over its connection.
+struct ConnectionContact {
+    tenant: u32,
+    expires_at_ms: u64,
+    /// The command that removes the registration.
+    unbinding: v1::RegisterContact,
+}
+
 impl SipFlowRegistrations {
     /// Records that a contact was registered or unregistered over a connection.
-    fn update(&mut self, connection: u64, tenant: u32, binding: &v1::RegisterContact) {
+    fn update(&mut self, now_ms: u64, connection: u64, tenant: u32, binding: &v1::RegisterContact) {
         let bound = self.by_connection.entry(connection).or_default();
         let same = |other: &v1::RegisterContact| {
             other.agent == binding.agent
                 && (other.contact == binding.contact || binding.contact == "*")
         };
-        bound.retain(|(_, other)| !same(other));
+        bound.retain(|other| !same(&other.unbinding));
         if binding.expires_seconds > 0 && bound.len() < CONTACTS_MAX {
-            bound.push((tenant, v1::RegisterContact { expires_seconds: 0, ..binding.clone() }));
+            bound.push(ConnectionContact {
+                tenant,
+                expires_at_ms: now_ms + u64::from(binding.expires_seconds) * 1_000,
+                unbinding: v1::RegisterContact { expires_seconds: 0, ..binding.clone() },
+            });
         }
         if bound.is_empty() {
             self.by_connection.remove(&connection);
@@ -54,13 +66,34 @@ impl LegReconciler {
     /// connection, so that it can be unregistered when the connection closes.
     pub(super) fn track_connection_registration(
         &mut self,
+        now_ms: u64,
         tenant: u32,
         binding: &v1::RegisterContact,
     ) {
         if let Some(inbound) =
             self.inbound.as_ref().filter(|inbound| binding.flow && inbound.flow.connection != 0)
         {
-            self.flow_registrations.update(inbound.flow.connection, tenant, binding);
+            self.flow_registrations.update(now_ms, inbound.flow.connection, tenant, binding);
+        }
+    }
+
+    /// Registers the phones of the open connections again, newest first, after the shard has lost this
+    /// gateway. The phones have noticed nothing, and would stay unreachable until their next refresh.
+    pub(crate) fn restore_registrations(&mut self, now_ms: u64, tenant: u32) {
+        let contacts = self.flow_registrations.by_connection.values().rev().flatten();
+        let restore = |contact: &ConnectionContact| {
+            let left_ms = contact.expires_at_ms.checked_sub(now_ms)?;
+            let expires_seconds = u32::try_from(left_ms / 1_000 + 1).ok()?;
+            Some(v1::RegisterContact {
+                expires_seconds,
+                is_restored: true,
+                ..contact.unbinding.clone()
+            })
+        };
+        let bindings: Vec<_> =
+            contacts.filter(|it| it.tenant == tenant).filter_map(restore).collect();
+        for binding in bindings {
+            self.submit(tenant, Kind::RegisterContact(binding), CommandUrgency::Urgent, None);
         }
     }
 
@@ -132,7 +165,7 @@ impl LegReconciler {
     /// registration that is still pending, so they cannot overtake it.
     pub(super) fn unregister_flow(&mut self, flow: TransportFlow) {
         self.config.phones.remove(flow);
-        for (tenant, unbinding) in
+        for ConnectionContact { tenant, unbinding, .. } in
             self.flow_registrations.by_connection.remove(&flow.connection).into_iter().flatten()
         {
             self.config.metrics.flows_lost.inc();

@@ -212,6 +212,7 @@ impl LegReconciler {
                         path,
                         flow: connection_only,
                         formerly: legacy_contact,
+                        is_restored: false,
                         reg_id,
                     };
                     self.on_register(
@@ -272,7 +273,15 @@ impl LegReconciler {
         let has_capacity = self.drain_state == GatewayDrainState::Serving
             && !is_full
             && self.io.has_capacity(id.tenant);
-        let admitted = !media_blocked && slot.is_ok() && (has_capacity || emergency);
+        let is_left_to_peer = agent.is_empty()
+            && self.io.has_healthier_peer()
+            && self
+                .inbound
+                .as_ref()
+                .is_some_and(|it| self.view.tries_other_gateways(it.flow.remote.ip()))
+            && !self.view.is_emergency(&number);
+        let admitted =
+            !is_left_to_peer && !media_blocked && slot.is_ok() && (has_capacity || emergency);
 
         // A refused call gets a leg too, so that it is rejected and cleaned up like any other.
         let acceptance =
@@ -344,11 +353,12 @@ impl LegReconciler {
         if let Some(leg) = self.legs.get_mut(&key) {
             leg.acceptance = LegAcceptanceStatus::Unknown;
         }
-        self.config.metrics.calls_refused.inc();
+        self.config.metrics.calls_refused.inc_by(u64::from(!is_left_to_peer));
         let reason = match trunk_error {
             _ if media_blocked => RefusalReason::MEDIA_ADDRESS,
             Some(error) => RefusalReason::of_trunk_limit(error),
             None if self.drain_state != GatewayDrainState::Serving => RefusalReason::DRAINING,
+            None if is_left_to_peer => RefusalReason::FAULTY,
             None if is_full => RefusalReason::GATEWAY_FULL,
             None => RefusalReason::CLUSTER_UNAVAILABLE,
         };
@@ -572,7 +582,7 @@ impl LegReconciler {
                 RegisterOutcome::Refused,
             );
         }
-        self.track_connection_registration(tenant, &binding);
+        self.track_connection_registration(now_ms, tenant, &binding);
         if let Some(inbound) = self.inbound.as_ref().filter(|_| !proxied) {
             let until_ms = now_ms + u64::from(binding.expires_seconds) * 1_000;
             let phone = RegisteredAgent { agent: binding.agent.clone(), tenant };

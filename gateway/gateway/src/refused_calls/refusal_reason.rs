@@ -21,6 +21,8 @@ impl RefusalReason {
     pub(crate) const STARTING: Self =
         Self::new(Cause::Unavailable, "the gateway has not loaded its configuration yet");
     pub(crate) const DRAINING: Self = Self::new(Cause::Unavailable, "the gateway is draining");
+    pub(crate) const FAULTY: Self =
+        Self::new(Cause::Unavailable, "the gateway is faulty, and another can take the call");
     pub(crate) const CLUSTER_UNAVAILABLE: Self =
         Self::new(Cause::Unavailable, "no capacity, or the cluster is unavailable");
     pub(crate) const MEDIA_ADDRESS: Self =

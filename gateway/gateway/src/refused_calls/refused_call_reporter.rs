@@ -10,8 +10,9 @@ use tokio::time::{sleep, timeout};
 
 use super::RefusedCallLog;
 use crate::{
-    cluster_config::SharedDirectory, cluster_config_sync::known_endpoints,
-    monotonic_clock::MonotonicClock,
+    cluster_config::SharedDirectory,
+    cluster_config_sync::known_endpoints,
+    monotonic_clock::{ClusterTimeOffset, MonotonicClock},
 };
 
 /// Minimum interval between reports. The first refusal after a quiet period is reported at once.
@@ -33,6 +34,7 @@ pub(crate) async fn report_refused_calls(
     refused: Arc<RefusedCallLog>,
     directory: SharedDirectory,
     clock: MonotonicClock,
+    time_offset: ClusterTimeOffset,
 ) {
     loop {
         // Wait until a call is refused or `RESEND_INTERVAL` has passed.
@@ -47,8 +49,12 @@ pub(crate) async fn report_refused_calls(
             );
         }
 
-        let at_ms = clock.now_ms();
-        let refused = refused.entries(at_ms);
+        let mut at_ms = clock.now_ms();
+        let mut refused = refused.entries(at_ms);
+        let times = refused.iter_mut().flat_map(|row| [&mut row.first_ms, &mut row.last_ms]);
+        for time_ms in times.chain([&mut at_ms]) {
+            *time_ms = time_ms.saturating_add_signed(time_offset.ms());
+        }
         if !refused.is_empty() {
             let report = GatewayRefusals { gateway: gateway.clone(), at_ms, refused, incarnation };
             send(&report, &report_endpoints(&nodes, &directory), &channels).await;

@@ -10,8 +10,8 @@ use std::{
 
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use proto::v1::{
-    Command, ReportGatewayOverload, SubmitReply, SubmitRequest, WatchReply, WatchRequest, command,
-    shard_client::ShardClient, watch_reply::Kind,
+    Command, GatewayFault, KeepAlive, ReportGatewayOverload, SubmitReply, SubmitRequest,
+    WatchReply, WatchRequest, command, shard_client::ShardClient, watch_reply::Kind,
 };
 use tokio::{
     sync::{mpsc, watch},
@@ -50,6 +50,9 @@ const WORKER_OVERLOADED: &str = "a SIP worker of this gateway is overloaded";
 /// Maximum number of commands taken from the SIP workers' queue at once.
 const RECEIVE_BATCH_MAX: usize = 512;
 
+/// What a shard assumes about a new gateway: no overload and no fault.
+const HEALTHY: (bool, GatewayFault) = (false, GatewayFault::Unspecified);
+
 type SubmitReplies = Pin<Box<dyn Stream<Item = Result<SubmitReply, Status>> + Send>>;
 
 /// The reason why the gRPC streams to a node were closed.
@@ -86,7 +89,9 @@ pub(super) async fn serve(
         received,
         log_clock: LogClock::default(),
         draining: false,
-        reported_overload: Some(false),
+        reported_health: Some(HEALTHY),
+        accepts_faults: false,
+        up_since_ms: None,
     };
     loop {
         search.set_endpoints(endpoint_updates.borrow_and_update().clone());
@@ -131,8 +136,12 @@ struct ShardConnectionTask {
     received: Vec<ShardCommand>,
     log_clock: LogClock,
     draining: bool,
-    /// The overload state that the shard has been told, or `None` if it must be told again.
-    reported_overload: Option<bool>,
+    /// The overload and the fault that the shard has been told, or `None` if it must be told again.
+    reported_health: Option<(bool, GatewayFault)>,
+    /// True if the shard's cluster version stores faults.
+    accepts_faults: bool,
+    /// Since when the shard has counted this gateway as up, as of the last resync.
+    up_since_ms: Option<u64>,
 }
 
 /// The `Submit` gRPC stream to the current leader, which carries commands and their replies.
@@ -168,7 +177,7 @@ impl ShardConnectionTask {
         // sends keep-alives, even before it has finished registering this gateway.
         let mut silence_deadline = Instant::now() + Duration::from_millis(SILENCE_MS_MAX);
         loop {
-            self.report_overload();
+            self.report_health();
             let wake = self
                 .flush(submit_stream.as_mut())
                 .map_or(silence_deadline, |due| due.min(silence_deadline));
@@ -232,29 +241,50 @@ impl ShardConnectionTask {
                 self.state.lease_ms.store(u64::from(lease_ms), Ordering::Relaxed);
                 self.state.leader.store(Some(Arc::new(channel.clone())));
                 submit_stream.get_or_insert_with(|| open_submit_stream(channel.clone()));
-                self.set_draining(update.draining) && self.on_sync_completed()
+                self.set_draining(update.draining)
+                    && self.on_sync_completed()
+                    && self.set_up_since(update.up_since_ms)
             }
             Some(Kind::NotLeader(not_leader)) => {
                 self.state.quarantined.fetch_or(not_leader.is_quarantined, Ordering::Relaxed);
                 return Some(LeaderDisconnectReason::NotLeader(not_leader.endpoint));
             }
-            Some(Kind::KeepAlive(update)) => {
-                self.record_leader_contact();
-                self.log_clock.observe(self.config.clock.now_ms(), update.log_time_ms);
-                self.state.clock_offset_ms.store(self.log_clock.offset_ms().map(Arc::new));
-                self.state.failover_targets.store(update.takers, Ordering::Relaxed);
-                let gateways: Arc<[String]> = update.gateways.into();
-                (gateways.is_empty()
-                    || self
-                        .dispatcher
-                        .broadcast(|| ShardLeaderUpdate::Gateways(Arc::clone(&gateways))))
-                    && self.set_draining(update.draining)
-            }
+            Some(Kind::KeepAlive(update)) => self.on_keep_alive(update),
             None => true,
         };
         // If an overloaded SIP worker missed the update, reconnect. The Raft leader then resends
         // the desired state of every call leg.
         (!delivered).then(|| LeaderDisconnectReason::Failed(WORKER_OVERLOADED.to_owned()))
+    }
+
+    /// Applies a keep-alive. Returns false if a worker's backlog is full.
+    fn on_keep_alive(&mut self, update: KeepAlive) -> bool {
+        self.record_leader_contact();
+        self.log_clock.observe(self.config.clock.now_ms(), update.log_time_ms);
+        self.state.clock_offset_ms.store(self.log_clock.offset_ms().map(Arc::new));
+        self.state.failover_targets.store(update.takers, Ordering::Relaxed);
+        self.state.has_healthier_peer.store(update.has_healthier_peer(), Ordering::Relaxed);
+        self.accepts_faults = update.has_healthier_peer.is_some();
+
+        if !update.gateways.is_empty() {
+            let gateways: Arc<[String]> = update.gateways.as_slice().into();
+            self.state.gateways.store(Some(Arc::new(update.gateways)));
+            if !self.dispatcher.broadcast(|| ShardLeaderUpdate::Gateways(Arc::clone(&gateways))) {
+                return false;
+            }
+        }
+        self.set_draining(update.draining)
+    }
+
+    /// Tells the SIP workers if the shard has lost this gateway since the last resync. Returns false if a
+    /// worker's backlog is full.
+    fn set_up_since(&mut self, since_ms: u64) -> bool {
+        let was_lost = since_ms != 0 && self.up_since_ms.is_some_and(|known| known != since_ms);
+        let delivered = !was_lost || self.dispatcher.broadcast(|| ShardLeaderUpdate::WasLost);
+        if delivered {
+            self.up_since_ms = Some(since_ms);
+        }
+        delivered
     }
 
     /// Records that the Raft leader has just sent a message. `is_lease_uncertain` uses this time to
@@ -281,16 +311,22 @@ impl ShardConnectionTask {
         delivered
     }
 
-    /// Tells the shard when the gateway's overload begins or ends. The leader's keep-alives ensure
+    /// Tells the shard when the gateway's overload or fault begins or ends. The leader's keep-alives ensure
     /// that this runs several times a second.
-    fn report_overload(&mut self) {
+    fn report_health(&mut self) {
         let overloaded = (self.config.is_overloaded)();
-        if self.reported_overload.replace(overloaded) == Some(overloaded) {
+        let fault = if self.accepts_faults {
+            self.config.metrics.faults.worst()
+        } else {
+            GatewayFault::Unspecified
+        };
+        if self.reported_health.replace((overloaded, fault)) == Some((overloaded, fault)) {
             return;
         }
         let (gateway, incarnation) =
             (self.config.identity.gateway.clone(), self.config.identity.incarnation);
-        let report = ReportGatewayOverload { gateway, incarnation, overloaded };
+        let report =
+            ReportGatewayOverload { gateway, incarnation, overloaded, fault: fault.into() };
         let command = Command { kind: Some(command::Kind::ReportGatewayOverload(report)) };
         let urgency = CommandUrgency::Urgent;
         self.state.pending.fetch_add(1, Ordering::Relaxed);
@@ -300,7 +336,7 @@ impl ShardConnectionTask {
 
     fn on_sync_completed(&mut self) -> bool {
         // The shard may have forgotten this gateway while it was disconnected.
-        self.reported_overload.take_if(|overloaded| *overloaded);
+        self.reported_health.take_if(|health| *health != HEALTHY);
         let now_ms = self.config.clock.now_ms();
         tracing::info!(tenant = self.config.tenant, "synchronised with the shard leader");
         self.pending.resend_all(now_ms);

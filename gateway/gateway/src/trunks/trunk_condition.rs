@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::TrunkTable;
+use super::{TrunkTable, trunk_health::is_failure};
 use crate::trunk_config::TrunkConfig;
 
 /// Whether this gateway can use a trunk, and otherwise why not.
@@ -14,7 +14,28 @@ pub(crate) enum TrunkCondition {
     Down(String),
 }
 
+/// The latest OPTIONS requests to the addresses of a trunk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct TrunkChecks {
+    at_ms: u64,
+    pub(crate) is_any_answered: bool,
+}
+
 impl TrunkTable {
+    /// Returns the checks of each trunk that has an address.
+    pub(crate) fn checks(&self) -> BTreeMap<String, TrunkChecks> {
+        let mut all = BTreeMap::<_, TrunkChecks>::new();
+        for trunk in &self.trunks {
+            for address in self.trunk_flows(trunk).filter_map(|flow| self.addresses.get(&flow)) {
+                let (at_ms, status) = address.health.last_check().unwrap_or_default();
+                let checks = all.entry(trunk.name.clone()).or_default();
+                checks.at_ms = checks.at_ms.max(at_ms);
+                checks.is_any_answered |= !is_failure(status);
+            }
+        }
+        all
+    }
+
     /// Returns the condition of each trunk by name. It omits inbound-only trunks, which are never
     /// checked, and trunks whose first check is in progress.
     pub(crate) fn conditions(&self) -> BTreeMap<String, TrunkCondition> {

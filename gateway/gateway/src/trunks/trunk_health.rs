@@ -57,6 +57,11 @@ impl TrunkAddressHealth {
         (self.failures > 0).then_some(self.failure_status)
     }
 
+    /// Returns the time and the status of the latest OPTIONS response or timeout.
+    pub(super) const fn last_check(&self) -> Option<(u64, u16)> {
+        self.last_response
+    }
+
     pub(super) const fn has_responded(&self) -> bool {
         self.has_responded
     }

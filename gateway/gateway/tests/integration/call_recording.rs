@@ -373,7 +373,7 @@ async fn new_gateway_continues_the_recording_and_keeps_its_pause() {
     let dialog_states = [1, 2].map(|leg| (leg, dialog_state(cluster, call.id, leg)));
     cluster.fail_over(call.id, "g2", &first.sip().to_string(), &dialog_states);
     for leg in [1, 2] {
-        cluster.order_on_gateway("g1", call.id, leg, LegInstruction::Yield(YieldLeg {}));
+        cluster.order_on_gateway("g1", call.id, leg, LegInstruction::Yield(YieldLeg::default()));
     }
     call.rtp_address.set_port(accept_reinvite(&mut call.caller, second.sip()).await.audio_port());
     accept_reinvite(&mut call.agent, second.sip()).await;

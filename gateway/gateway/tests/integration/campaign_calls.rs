@@ -111,6 +111,28 @@ async fn rejected_call_moves_to_the_next_host_and_reports_its_status() {
 }
 
 #[tokio::test]
+async fn deadline_follows_the_shards_clock() {
+    for skew_ms in [8, -8, 400 * 24, -400 * 24].map(|hours| hours * 3_600_000) {
+        let mut fixture = CampaignFixture::start(v1::Trunk::default()).await;
+        fixture.cluster.set_clock_skew(skew_ms);
+        // The keep-alives that carry the drain state also carry the time.
+        for is_draining in [true, false] {
+            fixture.cluster.set_draining(is_draining);
+            wait_until("a keep-alive", || {
+                (fixture.gateway.is_ready() != is_draining).then_some(())
+            })
+            .await;
+        }
+
+        fixture.cluster.order(1, 1, LegInstruction::Dial(campaign_dial("+4930", skew_ms - 60_000)));
+        assert_eq!(fixture.end_of(1).await, (EndCause::Unreachable, 0, false));
+        fixture.cluster.order(2, 1, LegInstruction::Dial(campaign_dial("+4940", skew_ms + 60_000)));
+        fixture.first.expect("INVITE sip:+4940").await;
+        fixture.gateway.stop().await;
+    }
+}
+
+#[tokio::test]
 async fn call_that_has_rung_is_not_dialled_again() {
     let mut fixture = CampaignFixture::start(v1::Trunk::default()).await;
     fixture.cluster.order(1, 1, dial("+4930"));

@@ -251,8 +251,8 @@ async fn yielded_leg_is_not_hung_up() {
     let cluster = MockCluster::start(1).await;
     let gateway = crate::gateway(&cluster).await;
     let (mut caller, _agent, call) = connect_call(&cluster, gateway.sip(), "yields").await;
-    cluster.order_on_gateway("g1", call, 1, LegInstruction::Yield(YieldLeg {}));
-    cluster.order_on_gateway("g1", call, 2, LegInstruction::Yield(YieldLeg {}));
+    cluster.order_on_gateway("g1", call, 1, LegInstruction::Yield(YieldLeg::default()));
+    cluster.order_on_gateway("g1", call, 2, LegInstruction::Yield(YieldLeg::default()));
     cluster.set_owner(call, "g2");
     caller.expect_none("BYE", QUIET_PERIOD).await;
     gateway.stop().await;

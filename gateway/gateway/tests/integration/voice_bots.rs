@@ -477,7 +477,12 @@ async fn bot_session_restarts_after_gateway_failover() {
             break bot;
         }
     };
-    fixture.cluster.order_on_gateway("g1", fixture.call, 1, LegInstruction::Yield(YieldLeg {}));
+    fixture.cluster.order_on_gateway(
+        "g1",
+        fixture.call,
+        1,
+        LegInstruction::Yield(YieldLeg::default()),
+    );
     old_bot.expect("stop").await;
     bot.send_audio(&[0x10; 1_600]).await;
     bot.send_json(json!({ "event": "decision", "intent": "sales" })).await;

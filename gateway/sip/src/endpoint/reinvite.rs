@@ -20,6 +20,9 @@ use crate::transaction::{
 const BUSY_RETRY_MS: u64 = 500;
 /// Delay between re-INVITE attempts while the remote party is unreachable after a gateway failover.
 const UNREACHABLE_RETRY_MS: u64 = 1_000;
+/// The delays before the first retries of a failover's re-INVITE that the remote party was too busy for.
+/// It has usually overtaken the previous gateway's ACK, and the call lacks audio until it succeeds.
+const QUICK_RETRIES_MS: [u64; 4] = [40, 80, 160, 320];
 
 impl Endpoint {
     /// Sends a re-INVITE that changes the local media of an established call leg. Nothing is sent
@@ -264,7 +267,16 @@ impl Endpoint {
             // RFC 3261 14.1: before retrying a re-INVITE, the side that created the Call-ID waits
             // 2.1 to 4 s and the other side up to 2 s. The jitter is deterministic.
             let jitter_ms = core.keys.keyed_hash(b'D', &[&key.to_le_bytes()]) % 1_900;
-            let wait_ms = if id.leg == 1 { jitter_ms } else { 2_100 + jitter_ms };
+            let mut wait_ms = if id.leg == 1 { jitter_ms } else { 2_100 + jitter_ms };
+            if established.media_stale
+                && matches!(status, 491 | 500)
+                && let Some(&quick_ms) =
+                    QUICK_RETRIES_MS.get(usize::from(established.quick_retries))
+            {
+                established.quick_retries += 1;
+                wait_ms = quick_ms;
+            }
+
             established.pending_media = established.pending_media.or(pending.media);
             if established.media_stale {
                 failover::ack_for_previous_gateway(core, leg);

@@ -4,7 +4,7 @@ use cluster_version::Feature;
 use core_types::v1::YieldLeg;
 
 use crate::Name;
-use crate::call_store::{Call, CallState};
+use crate::call_store::{Call, CallLeg, CallState};
 use crate::context::Context;
 use crate::ivr::{self, IvrHooks};
 use crate::slab_table::{CallKey, GatewayKey};
@@ -37,19 +37,35 @@ pub(crate) fn hand_over(cx: &mut Context<impl IvrHooks>, key: CallKey, to: Gatew
 /// Tells the call's current gateway to give up its legs without hanging them up.
 pub(crate) fn yield_legs(cx: &mut Context<impl IvrHooks>, key: CallKey) {
     let call = &cx.calls[key];
-    let orders = call.legs().iter().map(|leg| {
-        let (id, leg, owner_epoch) = call.gateway_leg_id(leg);
-        let want = Some(LegInstruction::Yield(YieldLeg {}));
-        Order {
-            call: id,
-            leg,
-            trace: call.trace_context(),
-            tenure: owner_epoch,
-            want,
-            ..Order::default()
-        }
-    });
+    let orders = call.legs().iter().map(|leg| yield_order(call, leg, false));
     cx.gateways.add_yield_orders(call.gateway(), orders);
+}
+
+/// Tells the draining gateway that a leg came from that the new gateway has reached its party.
+pub(crate) fn finish_handover(cx: &mut Context, key: CallKey, leg: u32, previous_sip: &str) {
+    let call = &cx.calls[key];
+    let previous = cx.gateways.in_id_order().find_map(|(key, it)| {
+        (it.up && it.draining && it.sip == previous_sip && key != call.gateway()).then_some(key)
+    });
+    if let Some(previous) = previous
+        && Feature::DrainKeepsCalls.is_enabled(cx.cluster_version)
+    {
+        let order = call.leg(leg).map(|leg| yield_order(call, leg, true));
+        cx.gateways.add_yield_orders(previous, order.into_iter());
+    }
+}
+
+fn yield_order(call: &Call, leg: &CallLeg, is_reached: bool) -> Order {
+    let (id, leg, owner_epoch) = call.gateway_leg_id(leg);
+    let want = Some(LegInstruction::Yield(YieldLeg { is_reached }));
+    Order {
+        call: id,
+        leg,
+        trace: call.trace_context(),
+        tenure: owner_epoch,
+        want,
+        ..Order::default()
+    }
 }
 
 /// Returns true if another gateway can take over every leg without the parties noticing.

@@ -122,12 +122,11 @@ impl GatewayStore {
     }
 
     /// Returns the connected, non-draining gateway with the fewest calls. Ties go to the lowest ID.
-    /// An overloaded gateway is chosen only if there is no other.
+    /// A faulty or overloaded gateway is chosen only if there is no better one.
     pub(crate) fn least_loaded(&self, calls: &CallStore) -> Option<GatewayKey> {
         let connected = self.in_id_order().filter(|(_, gateway)| gateway.up && !gateway.draining);
-        let load = |(key, gateway): &(GatewayKey, &Gateway)| {
-            (gateway.overloaded, calls.calls_on(*key).len())
-        };
+        let load =
+            |(key, gateway): &(GatewayKey, &Gateway)| (gateway.rank(), calls.calls_on(*key).len());
         connected.min_by_key(load).map(|(key, _)| key)
     }
 

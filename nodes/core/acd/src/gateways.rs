@@ -1,7 +1,7 @@
 //! Tracks which SIP gateways are connected to a tenant. A restart is detected by a change in the
 //! gateway's incarnation, an ID that is unique to each gateway process.
 //!
-//! [`GatewayStore`] holds the gateways, and `CallStore` indexes their calls. `gateway_failover.rs`
+//! `GatewayStore` holds the gateways, and `CallStore` indexes their calls. `gateway_failover.rs`
 //! moves the calls of a failed gateway, and `gateway_drain.rs` moves the calls of one that is being
 //! drained.
 
@@ -12,11 +12,12 @@ pub(crate) use gateway_drain::{drain_gateway, hand_over_stable_calls, return_cal
 pub(crate) use gateway_failover::expire_orphaned_call;
 
 use cluster_version::Feature;
+use core_types::v1::GatewayFault;
 
 use crate::call_store::{CallState, ReleaseReason};
 use crate::commands::{CommandAccepted, CommandReply, invalid, stale};
 use crate::context::Context;
-use crate::gateway_store::{Gateway, GatewayStore};
+use crate::gateway_store::Gateway;
 use crate::parts::Parts;
 use crate::slab_table::{CallKey, GatewayKey};
 use crate::state_machine_output::CallOutcome;
@@ -79,6 +80,7 @@ pub(crate) fn attach_gateway(
     gateway.up = true;
     gateway.end_drain();
     gateway.overloaded = false;
+    gateway.fault = GatewayFault::Unspecified;
     gateway.since = cx.now;
     let previous_sip: Name = std::mem::replace(&mut gateway.sip, sip).into();
     if supports_failover(cx.cluster_version) {
@@ -103,11 +105,16 @@ fn gateway_available(cx: &mut Context<Parts>, key: GatewayKey) {
 }
 
 pub(crate) fn report_gateway_overload(
-    gateways: &mut GatewayStore,
+    cx: &mut Context<Parts>,
     report: &core_types::v1::ReportGatewayOverload,
 ) -> CommandReply {
-    let key = gateways.gateway_key(&report.gateway, report.incarnation)?;
-    gateways[key].overloaded = report.overloaded;
+    let key = cx.gateways.gateway_key(&report.gateway, report.incarnation)?;
+    cx.gateways[key].overloaded = report.overloaded;
+    if Feature::GatewayHealth.is_enabled(cx.cluster_version) {
+        cx.gateways[key].fault = report.fault();
+        // A drain may have been waiting for this gateway to recover.
+        cx.gateways.mark_draining_calls(&cx.calls);
+    }
     Ok(CommandAccepted)
 }
 

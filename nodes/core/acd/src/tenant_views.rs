@@ -67,6 +67,10 @@ pub struct GatewayLoad {
     pub draining: bool,
     /// The number of other connected gateways that are not draining.
     pub failover_targets: u32,
+    /// Whether one of those has room for calls and a lesser fault. `None` before cluster version 16.
+    pub has_healthier_peer: Option<bool>,
+    /// When the gateway last came up or was lost. `None` before cluster version 16.
+    pub since_ms: Option<u64>,
 }
 
 /// Parses a call ID from 16 hexadecimal digits.
@@ -134,6 +138,7 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
         LegInstruction::Gone(ReleaseLeg { sip_status, reason }) => {
             format!("gone ({sip_status} {reason})")
         }
+        LegInstruction::Yield(it) if it.is_reached => "stop playing".to_owned(),
         _ => "yield".to_owned(),
     }
 }

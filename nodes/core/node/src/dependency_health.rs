@@ -3,6 +3,7 @@
 //! Workers, gateways and nodes send their observations to every node, so each node answers for the
 //! whole cluster without a quorum. The senders repeat their reports, so nothing is replicated or stored.
 
+mod gateway_comparison;
 mod inventory;
 
 use std::{
@@ -17,7 +18,7 @@ use futures::future::join_all;
 use health::{DEPENDENCIES_MAX, Dependency, DependencyKind, REPORT_INTERVAL};
 use proto::v1::{
     DependencyObservation, DependencyReport, DependencyState, DependencyStatus,
-    dependency_reports_client::DependencyReportsClient,
+    ReportDependenciesReply, dependency_reports_client::DependencyReportsClient,
 };
 use tokio::task::spawn_blocking;
 
@@ -72,15 +73,18 @@ impl DependencyHealth {
         );
     }
 
-    /// Stores the report of a gateway or another node, replacing its previous one.
-    pub(crate) fn store(&self, mut report: DependencyReport) {
+    /// Stores the report of a gateway or another node, replacing its previous one. The reply compares a
+    /// gateway with the others.
+    pub(crate) fn store(&self, mut report: DependencyReport) -> ReportDependenciesReply {
         report.observations.truncate(DEPENDENCIES_MAX);
         let report = health::to_local_clock(report, now_ms());
 
         let mut reports = self.current_reports();
+        let reply = gateway_comparison::compare(&report, reports.values().map(Arc::as_ref));
         if reports.len() < REPORTS_MAX || reports.contains_key(&report.process) {
             reports.insert(report.process.clone(), Arc::new(report));
         }
+        reply
     }
 
     /// Returns the status of the dependencies that a tenant may see, or else of all, worst first.

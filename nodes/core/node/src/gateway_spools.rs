@@ -10,10 +10,12 @@ use std::{
 
 use proto::v1::{GatewayInfo, SpoolReport};
 
-use crate::metrics::recording_metrics::RecordingMetrics;
+use crate::{metrics::recording_metrics::RecordingMetrics, monotonic_clock::now_ms};
 
 /// Maximum number of gateways with a stored report. The oldest report is evicted first.
 const GATEWAYS_MAX: usize = 256;
+/// How long a forecast counts. A gateway that is recording repeats it every few seconds.
+const FORECAST_TTL_MS: u64 = 15_000;
 
 /// The latest spool report from each gateway. Clones share the state.
 #[derive(Debug, Clone)]
@@ -44,7 +46,7 @@ impl SpoolReports {
         }
 
         let mut reports = self.lock();
-        reports.insert(report.gateway.clone(), report);
+        reports.insert(report.gateway.clone(), SpoolReport { at_ms: now_ms(), ..report });
         if reports.len() > GATEWAYS_MAX
             && let Some(oldest) = reports.values().min_by_key(|report| report.at_ms).cloned()
         {
@@ -70,4 +72,10 @@ pub fn set_spool_sizes(gateways: &mut [GatewayInfo], reports: &[SpoolReport]) {
         let latest = own_reports.max_by_key(|report| report.at_ms);
         gateway.spool_bytes = latest.map(|report| report.bytes);
     }
+}
+
+/// Returns the shortest time for which a running gateway's spool has room.
+pub fn shortest_time_left_ms<'a>(reports: impl Iterator<Item = &'a SpoolReport>) -> Option<u64> {
+    let recent = reports.filter(|it| now_ms().saturating_sub(it.at_ms) < FORECAST_TTL_MS);
+    recent.filter_map(|it| it.left_ms).min()
 }

@@ -5,7 +5,6 @@
 //! replica whenever it has work, and publishes their progress.
 
 mod backlog;
-mod buffer_forecast;
 mod cluster_environment;
 mod shard_exporter;
 
@@ -13,6 +12,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cluster::RaftGroupStatus;
 use cluster_version::Feature;
+use health::BufferForecast;
 use history::RecordStore;
 use node::{
     directory::Directory,
@@ -29,7 +29,6 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use buffer_forecast::BufferForecast;
 use cluster_environment::ClusterEnvironment;
 use shard_exporter::{ExportProgress, ReplicaRole, ShardExporter};
 
@@ -210,11 +209,12 @@ impl HistoryExport {
         let usage = self.records.usage();
         let backlogs = exporters.shards.values().map(|it| it.progress.borrow().backlog.records);
         let percent = backlogs.sum::<u64>() * 100 / (usage.stored + usage.room).max(1);
-        let time_left = forecast.time_left(Instant::now(), usage);
+        let time_left = forecast.time_left(Instant::now(), usage.room, usage.added);
         let mut status = HistoryExportStatus {
             buffer_percent: percent.min(100) as u32,
             buffer_left_ms: time_left.and_then(|left| left.as_millis().try_into().ok()),
             error: error.unwrap_or_default(),
+            quarantined_audio: self.dispatcher.quarantined_audio(),
             refused_workers: u32::try_from(refused_workers).unwrap_or(u32::MAX),
             ..HistoryExportStatus::default()
         };

@@ -1,6 +1,6 @@
 //! Call recording metrics: uploads, the spool and dropped audio.
 
-use std::sync::atomic::AtomicU64;
+use std::sync::{Mutex, MutexGuard, PoisonError, atomic::AtomicU64};
 
 use prometheus_client::{
     metrics::{counter::Counter, family::Family, gauge::Gauge},
@@ -16,6 +16,14 @@ const CAUSES: [(RecordingGapCause, &str); 3] = [
     (RecordingGapCause::NotCaptured, "not_captured"),
 ];
 
+/// The audio that was dropped during one incident, summed over all recordings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct DroppedAudio {
+    pub(crate) from_ms: u64,
+    pub(crate) until_ms: u64,
+    pub(crate) total_ms: u64,
+}
+
 #[derive(Default)]
 pub(crate) struct RecordingMetrics {
     pub(crate) active: Gauge,
@@ -26,7 +34,9 @@ pub(crate) struct RecordingMetrics {
     pub(crate) upload_errors: Counter,
     pub(crate) spool_bytes: Gauge,
     pub(crate) spool_limit_bytes: Gauge,
+    pub(crate) spool_left_seconds: Gauge<f64, AtomicU64>,
     dropped_seconds: Family<Labels, Counter<f64, AtomicU64>>,
+    dropped: Mutex<Option<DroppedAudio>>,
 }
 
 impl RecordingMetrics {
@@ -76,6 +86,12 @@ impl RecordingMetrics {
         ] {
             registry.register(name, help, counter.clone());
         }
+
+        let help = "Time for which the recording spool could take all recorded audio at the current rate. It is \
+                    infinite while nothing is recorded";
+        metrics.spool_left_seconds.set(f64::INFINITY);
+        registry.register("recording_spool_left_seconds", help, metrics.spool_left_seconds.clone());
+
         let help = "Recorded audio that was lost, by the `cause` label. The cause `spool_full` means that neither \
                     the recording store nor the spool took it, `no_key` means that the tenant had no recording key, \
                     and `not_captured` means that the gateway was stalled or could not keep up";
@@ -86,7 +102,20 @@ impl RecordingMetrics {
         metrics
     }
 
+    /// Returns the current incident, which the spool's reporter ends.
+    pub(crate) fn dropped(&self) -> MutexGuard<'_, Option<DroppedAudio>> {
+        self.dropped.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn add_dropped(&self, gap: &RecordingGap) {
+        let &RecordingGap { from_ms, until_ms, .. } = gap;
+        if from_ms < until_ms {
+            let mut dropped = self.dropped();
+            let dropped = dropped.get_or_insert(DroppedAudio { from_ms, until_ms, total_ms: 0 });
+            dropped.until_ms = dropped.until_ms.max(until_ms);
+            dropped.total_ms += until_ms - from_ms;
+        }
+
         if let Some((_, label)) = CAUSES.into_iter().find(|(cause, _)| *cause == gap.cause()) {
             let seconds = gap.until_ms.saturating_sub(gap.from_ms) as f64 / 1_000.0;
             self.dropped_seconds.get_or_create(&[("cause", label)]).inc_by(seconds);

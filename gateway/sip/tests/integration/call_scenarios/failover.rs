@@ -335,6 +335,23 @@ fn temporary_reinvite_failure_is_retried_after_failover() {
 }
 
 #[test]
+fn reinvite_that_overtakes_the_previous_gateways_ack_is_repeated_at_once() {
+    for status in ["491 Request Pending", "500 Later"] {
+        let (leg, _, mut harness) = adopt_established(false);
+        harness.endpoint.reoffer(harness.now, leg, SUCCESSOR_MEDIA).unwrap();
+        harness.drain();
+        for delay_ms in [40, 80, 160, 320] {
+            let refused = harness.expect_sent("INVITE ");
+            harness.receive(&response(&refused, status, "", ""));
+            harness.sent.clear();
+            harness.advance(delay_ms);
+        }
+        let reinvite = harness.expect_sent("INVITE ");
+        accept_reinvite(&mut harness, leg, &reinvite);
+    }
+}
+
+#[test]
 fn permanent_reinvite_failure_ends_adopted_leg() {
     for (status, cause, number) in [
         ("481 Gone", LegEndCause::Failed, 481),

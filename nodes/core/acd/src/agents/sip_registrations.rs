@@ -26,7 +26,9 @@ pub(crate) fn register_contact(
         flow: connection_bound,
         formerly: legacy_uri,
         reg_id,
+        is_restored,
     } = request;
+    let is_restored = is_restored && Feature::GatewayHealth.is_enabled(cx.cluster_version);
     let reg_id = if Feature::PhoneRecovery.is_enabled(cx.cluster_version) { reg_id } else { 0 };
     let keeps_verbatim_uri = Feature::VerbatimContacts.is_enabled(cx.cluster_version);
 
@@ -47,6 +49,9 @@ pub(crate) fn register_contact(
     let is_known = |known: &str| known == uri || (keeps_verbatim_uri && known == legacy_uri);
     let known =
         agent.contacts.iter().any(|contact| is_known(&contact.uri) && contact.reg_id == reg_id);
+    if is_restored && known {
+        return Ok(CommandAccepted);
+    }
     if expires_seconds > 0 && !known && agent.contacts.len() >= cx.limits.contacts_per_agent_max {
         return limit_reached(
             "the agent has too many registered SIP contacts; unregister a phone first",
@@ -75,7 +80,9 @@ pub(crate) fn register_contact(
             !is_same || (keeps_verbatim_uri && has_other_path)
         });
         if expires_seconds > 0 {
-            let position = standby_position.unwrap_or(0).min(contacts.len());
+            // A phone that has registered since the gateway was lost is newer than a restored one.
+            let position = if is_restored { usize::MAX } else { standby_position.unwrap_or(0) };
+            let position = position.min(contacts.len());
             let contact = SipContact { uri, gateway, expires, path, connection_bound, reg_id };
             contacts.insert(position, contact);
         }

@@ -21,7 +21,8 @@ use crate::slab_table::CallKey;
 use crate::state_machine_output::{CallOutcome, MediaQualityRecord, RecordKind};
 use crate::tenant_limits::TenantLimits;
 use crate::{
-    agents, call_legs, call_timeline, call_timers, campaigns, ivr, monitoring, queues, voicemail,
+    agents, call_legs, call_timeline, call_timers, campaigns, gateway_handover, ivr, monitoring,
+    queues, voicemail,
 };
 
 pub(crate) fn answer_leg(cx: &mut Context<Parts>, request: AnswerLeg) -> CommandReply {
@@ -119,7 +120,8 @@ fn store_dialog_state(
     if !dialog_state.is_empty() {
         row.dialog_state = dialog_state.into_boxed_slice();
     }
-    if row.previous_gateway.take().is_some() {
+    if let Some(previous_sip) = row.previous_gateway.take() {
+        gateway_handover::finish_handover(cx, key, leg, &previous_sip);
         ivr::expect_stray_digits(&mut cx.calls, cx.now, key);
     }
     cx.gateways.mark_for_handover(key, &cx.calls);

@@ -1,5 +1,7 @@
 //! The replicated state of a SIP gateway: its address, whether it is connected, and its calls.
 
+use core_types::v1::GatewayFault;
+
 use crate::{Name, Timestamp};
 
 #[derive(Clone, Debug)]
@@ -19,6 +21,8 @@ pub(crate) struct Gateway {
     pub(crate) kept_calls: Vec<u64>,
     /// True while the gateway reports that its media threads are nearly full.
     pub(crate) overloaded: bool,
+    /// The worst fault that the gateway reports.
+    pub(crate) fault: GatewayFault,
     /// The time at which the gateway last connected, disconnected or restarted.
     pub(crate) since: Timestamp,
 }
@@ -36,6 +40,7 @@ impl Gateway {
             is_drain_forced: false,
             kept_calls: Vec::new(),
             overloaded: false,
+            fault: GatewayFault::Unspecified,
             since: now,
         }
     }
@@ -44,6 +49,12 @@ impl Gateway {
         self.draining = false;
         self.is_drain_forced = false;
         self.kept_calls.clear();
+    }
+
+    /// Returns the gateway's place in the order of preference, where the lowest gets the work. An
+    /// overload harms calls more than a fault of recording does, and less than the other faults.
+    pub(super) fn rank(&self) -> impl Ord + use<> {
+        (self.fault.max(GatewayFault::Store), self.overloaded, self.fault)
     }
 
     pub(crate) fn keeps(&self, call: u64) -> bool {

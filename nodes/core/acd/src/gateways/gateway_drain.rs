@@ -5,7 +5,7 @@
 //! draining gateway. A forced drain moves every call at once, as a failover does.
 
 use cluster_version::Feature;
-use core_types::v1::{DrainGateway, ReturnCall};
+use core_types::v1::{DrainGateway, GatewayFault, ReturnCall};
 
 use super::{gateway_available, gateway_failover::fail_over_call};
 use crate::Name;
@@ -73,7 +73,10 @@ pub(crate) fn hand_over_stable_calls(cx: &mut Context<Parts>) {
             continue;
         }
         let Some(to) = cx.gateways.least_loaded(&cx.calls) else { return };
-        gateway_handover::hand_over(cx, key, to);
+        // A gateway without an RTP port would have to hang up.
+        if from.is_drain_forced || cx.gateways[to].fault != GatewayFault::Sockets {
+            gateway_handover::hand_over(cx, key, to);
+        }
     }
 }
 

@@ -48,9 +48,7 @@ impl Tenant {
             }
             Kind::DrainGateway(request) => gateways::drain_gateway(cx, &request),
             Kind::ReturnCall(request) => gateways::return_call(cx, &request),
-            Kind::ReportGatewayOverload(report) => {
-                gateways::report_gateway_overload(&mut cx.gateways, &report)
-            }
+            Kind::ReportGatewayOverload(report) => gateways::report_gateway_overload(cx, &report),
             Kind::ReportGatewayCrash(report) => gateways::report_gateway_crash(cx, &report),
 
             // Events on a leg.

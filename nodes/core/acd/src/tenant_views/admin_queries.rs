@@ -1,6 +1,7 @@
 //! Read-only queries that build admin API responses from a tenant's queues, agents, calls and
 //! gateways.
 
+use cluster_version::Feature;
 use core_types::v1::{
     AgentInfo, CallDetail, CallInfo, GatewayInfo, LegInfo, ListCallsRequest, QueueDetail,
     QueueInfo, SkillLevel, Totals, WaitingCall,
@@ -100,11 +101,18 @@ impl Tenant {
             |(key, other): &(GatewayKey, &Gateway)| *key != own && other.up && !other.draining;
         let failover_targets = self.cx.gateways.iter().filter(can_take_over).count() as u32;
         let calls = self.cx.calls.calls_on(own).len() as u32;
+
+        let mut peers = self.cx.gateways.iter().filter(can_take_over);
+        let has_healthier_peer =
+            peers.any(|(_, other)| !other.overloaded && other.fault < row.fault);
+        let knows_health = Feature::GatewayHealth.is_enabled(self.cx.cluster_version);
         Some(GatewayLoad {
             incarnation: row.incarnation,
             calls,
             draining: row.draining,
             failover_targets,
+            has_healthier_peer: knows_health.then_some(has_healthier_peer),
+            since_ms: knows_health.then_some(row.since),
         })
     }
 }
@@ -258,6 +266,7 @@ impl TenantView<'_> {
                 calls: calls.len() as u32,
                 draining: gateway.draining,
                 overloaded: gateway.overloaded,
+                fault: gateway.fault.into(),
                 since_ms: gateway.since,
                 spool_bytes: None,
                 calls_kept: calls

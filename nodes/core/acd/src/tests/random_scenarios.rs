@@ -479,9 +479,9 @@ impl RandomScenario {
             assert!(order.revision > self.revision, "order revisions increase");
             self.revision = order.revision;
             let key = (gateway.to_string(), order.call, order.leg);
-            if matches!(order.want, Some(LegInstruction::Yield(_))) {
+            if let Some(LegInstruction::Yield(yielded)) = &order.want {
                 assert!(
-                    self.sent_orders.remove(&key).is_some(),
+                    yielded.is_reached || self.sent_orders.remove(&key).is_some(),
                     "a gateway is only told to give up a leg that it has received"
                 );
             } else {

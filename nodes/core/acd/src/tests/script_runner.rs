@@ -256,6 +256,7 @@ impl GoldenScriptRunner {
             })),
             ["register", agent, contact, expires] => {
                 self.send(Kind::RegisterContact(RegisterContact {
+                    is_restored: setting("restored") == "yes",
                     agent: (*agent).to_owned(),
                     contact: (*contact).to_owned(),
                     expires_seconds: (milliseconds(expires) / 1000) as u32,
@@ -414,11 +415,17 @@ impl GoldenScriptRunner {
                     held: *word == "phone-holds",
                 }));
             }
-            [word @ ("overloaded" | "relieved"), gateway] => {
+            [word @ ("overloaded" | "relieved" | "faulty"), gateway] => {
                 self.send(Kind::ReportGatewayOverload(core_types::v1::ReportGatewayOverload {
                     gateway: (*gateway).to_owned(),
                     incarnation: setting("life").parse().unwrap_or(1),
                     overloaded: *word == "overloaded",
+                    fault: core_types::v1::GatewayFault::from_str_name(&format!(
+                        "GATEWAY_FAULT_{}",
+                        setting("fault").to_uppercase()
+                    ))
+                    .unwrap_or_default()
+                    .into(),
                 }))
             }
             ["crashes", gateway, leg] => {

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 
 use node::{
     cluster_members::node_id,
+    gateway_spools::shortest_time_left_ms,
     monotonic_clock::{TOLERANCE_US, now_ms, now_us},
     node_vitals::clock_error_ms,
 };
 use proto::v1::{
-    GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, QuarantinedTenant, ShardInfo,
-    Status as Overview, TenantRow, Totals, TotalsRequest, peer_query_reply::PeerQueryResult,
-    peer_query_request::PeerQuery,
+    DataLoss, DescribeRequest, GatewayFault, GatewayInfo, HistoryExportStatus, NodeDescription,
+    NodeInfo, QuarantinedAudio, QuarantinedTenant, ShardInfo, Status as Overview, TenantRow,
+    Totals, TotalsRequest, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tonic::Status;
 
@@ -38,6 +39,8 @@ pub struct ClusterOverview {
     /// The quarantined tenants by number. `add_tenant_overview` names those that are in scope, and
     /// moves them to `status`.
     quarantined: BTreeMap<u32, QuarantinedTenant>,
+    /// The recordings in quarantine of all tenants. `status` gets only those that are in scope.
+    pub quarantined_audio: Vec<QuarantinedAudio>,
 }
 
 impl ClusterOverview {
@@ -69,7 +72,8 @@ impl LogTime {
 impl ClusterQuerier {
     /// Returns the status of nodes and shards, as reported by the nodes that are up.
     pub async fn node_overview(&self) -> ClusterOverview {
-        let described = self.describe_all().await;
+        let request = DescribeRequest { spools: true, ..DescribeRequest::default() };
+        let described = self.describe_each(request).await;
         let nodes = described.iter().map(|(number, description)| {
             description.as_ref().and_then(|description| description.info.clone()).unwrap_or_else(
                 || NodeInfo {
@@ -85,9 +89,16 @@ impl ClusterQuerier {
             )
         });
         let nodes: Vec<NodeInfo> = nodes.collect();
+
+        let exports = described.iter().filter_map(|(_, node)| node.as_ref()?.history.as_ref());
+        let counts = exports.map(|export| &export.quarantined_audio).find(|it| !it.is_empty());
+        let quarantined_audio = counts.cloned().unwrap_or_default();
         let history = export_status(&described);
         let quarantined = quarantined_tenants(&described);
         let faults = machine_faults(&described);
+        let up = described.iter().filter_map(|(_, node)| node.as_ref());
+        let spool_left_ms = shortest_time_left_ms(up.flat_map(|node| &node.spools));
+
         let shards =
             merge_shard_info(described.into_iter().filter_map(|(_, description)| description));
         let status = Overview {
@@ -99,9 +110,30 @@ impl ClusterQuerier {
             answered_by: self.shards.queries().own_id(),
             history,
             faults,
+            spool_left_ms,
             ..Overview::default()
         };
-        ClusterOverview { status, nodes, shards, quarantined, ..ClusterOverview::default() }
+        ClusterOverview {
+            status,
+            nodes,
+            shards,
+            quarantined,
+            quarantined_audio,
+            ..ClusterOverview::default()
+        }
+    }
+
+    /// Returns the times of the directory's log and of these tenants' logs.
+    pub async fn log_times(&self, tenants: &[(TenantRow, Totals)]) -> Vec<LogTime> {
+        let directory = self
+            .shards
+            .queries()
+            .read_local_directory(|it| LogTime::new(None, it.now_ms(), it.skipped_ms(now_ms())));
+        let mut logs = Vec::from_iter(directory.await);
+        for (row, totals) in tenants {
+            logs.push(LogTime::new(Some(row.clone()), totals.at_ms, totals.skipped_ms));
+        }
+        logs
     }
 
     /// Adds the gateways and the call and agent totals of the tenants in `scope`. Only the tenants'
@@ -117,17 +149,26 @@ impl ClusterQuerier {
             .query_each(&directory.tenants, PeerQuery::Totals(TotalsRequest::default()))
             .await?;
         let gateways = self.gateways_of(&directory.tenants).await?;
+
         let status = &mut overview.status;
+        status.losses = self.losses(scope).await;
         if let Some(history) = &mut status.history {
-            self.add_rewinds(history, &directory.tenants).await;
+            self.add_journal(history, &directory.tenants).await;
+            history.quarantined_audio.clone_from(&overview.quarantined_audio);
+            history
+                .quarantined_audio
+                .retain(|it| directory.tenants.iter().any(|row| row.name == it.tenant));
             // In a tenant's view, an empty name would read as `main`.
             if let Some(name) = scope.tenant().map(|name| name.display_name()) {
                 history.rewinds.iter_mut().for_each(|rewind| name.clone_into(&mut rewind.tenant));
             }
         }
+
         (status.cluster, status.config_version) = (directory.cluster, directory.version);
         status.gateways_up = count(gateways.iter().filter(|gateway| gateway.up).count());
         status.gateways_total = count(gateways.len());
+        status.faults.extend(gateways.iter().filter(|it| it.up).filter_map(gateway_fault));
+
         for (row, totals) in directory.tenants.into_iter().zip(totals) {
             if let Some(quarantined) = overview.quarantined.remove(&row.number) {
                 let tenant = row.name.clone();
@@ -146,24 +187,30 @@ impl ClusterQuerier {
         Ok(())
     }
 
-    /// Returns the times of the directory's log and of these tenants' logs.
-    pub async fn log_times(&self, tenants: &[(TenantRow, Totals)]) -> Vec<LogTime> {
-        let directory = self
+    /// Returns the losses that may concern the tenants in `scope`.
+    async fn losses(&self, scope: &TenantScope) -> Vec<DataLoss> {
+        let read = self
             .shards
             .queries()
-            .read_local_directory(|it| LogTime::new(None, it.now_ms(), it.skipped_ms(now_ms())));
-        let mut logs = Vec::from_iter(directory.await);
-        for (row, totals) in tenants {
-            logs.push(LogTime::new(Some(row.clone()), totals.at_ms, totals.skipped_ms));
+            .read_local_directory(|it| it.losses().cloned().collect::<Vec<_>>());
+        let mut losses = read.await.unwrap_or_default();
+        if let Some(name) = scope.tenant().map(|name| name.display_name()) {
+            // The size of a shared loss would reveal the traffic of other tenants.
+            for shared in losses.iter_mut().filter(|loss| loss.tenant.is_empty()) {
+                shared.amount = 0;
+                name.clone_into(&mut shared.tenant);
+            }
+            losses.retain(|loss| loss.tenant == name);
         }
-        logs
+        losses
     }
 
-    /// Adds the rewinds and the suspensions that concern these tenants.
-    async fn add_rewinds(&self, history: &mut HistoryExportStatus, tenants: &[TenantRow]) {
+    /// Adds the journal's reach, the rewinds and the suspensions that concern these tenants.
+    async fn add_journal(&self, history: &mut HistoryExportStatus, tenants: &[TenantRow]) {
         let journal = self.shards.queries().read_local_directory(|it| it.journal().clone()).await;
         let journal = journal.unwrap_or_default();
         let is_visible = |name: &str| name.is_empty() || tenants.iter().any(|row| row.name == name);
+        history.journal = journal.reach(is_visible, now_us() / 1_000);
         history.rewinds = journal
             .rewinds(now_us() / 1_000)
             .filter(|it| is_visible(&it.tenant))
@@ -186,12 +233,24 @@ fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExpo
             refused_workers: one.refused_workers.max(other.refused_workers),
             ..HistoryExportStatus::default()
         })?;
+    status.quarantined_audio.clear();
     if status.error.is_empty()
         && let Some((number, _)) = up().find(|(_, status)| status.is_none())
     {
         status.error = format!("{} does not use the history database yet", node_id(number));
     }
     Some(status)
+}
+
+fn gateway_fault(gateway: &GatewayInfo) -> Option<String> {
+    let fault = match gateway.fault() {
+        GatewayFault::Unspecified => return None,
+        GatewayFault::Spool => "has a recording spool that is nearly full or cannot be written",
+        GatewayFault::Store => "cannot write to the recording store, although another can",
+        GatewayFault::Trunks => "cannot reach a trunk that another can",
+        GatewayFault::Sockets => "is running out of RTP ports or file descriptors",
+    };
+    Some(format!("gateway {} {fault}", gateway.id))
 }
 
 /// Describes each stalled disk and each wrong clock.

@@ -165,7 +165,10 @@ impl ClusterQuerier {
         )
     }
 
-    async fn describe_each(&self, request: DescribeRequest) -> Vec<(u64, Option<NodeDescription>)> {
+    pub(crate) async fn describe_each(
+        &self,
+        request: DescribeRequest,
+    ) -> Vec<(u64, Option<NodeDescription>)> {
         let descriptions = self.shards.members().all().into_iter().map(|(number, member)| {
             let mut query = QueryClient::new(self.shards.channels().channel(&member.endpoint))
                 .max_decoding_message_size(REPORTS_BYTES_MAX);
@@ -298,6 +301,7 @@ impl ClusterQuerier {
                         known.calls_kept += reported.calls_kept;
                         known.draining |= reported.draining;
                         known.overloaded |= reported.overloaded;
+                        known.fault = known.fault.max(reported.fault);
                     }
                     None => drop(gateways.insert(reported.id.clone(), reported)),
                 }

@@ -23,7 +23,6 @@ impl DependencyReports for DependencyReportsService {
             require_own_name(&request, role, process.strip_prefix(prefix).unwrap_or_default())?;
         }
 
-        self.0.store(request.into_inner());
-        Ok(Response::new(ReportDependenciesReply {}))
+        Ok(Response::new(self.0.store(request.into_inner())))
     }
 }

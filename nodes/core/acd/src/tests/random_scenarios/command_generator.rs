@@ -173,6 +173,7 @@ impl RandomScenario {
             }
             600..612 => Kind::ClearCall(ClearCall { call, by: self.text(&["", "kim"]) }),
             612..650 => Kind::RegisterContact(RegisterContact {
+                is_restored: false,
                 contact: self.text(&["sip:x@1", "sip:y@2", "sip:z@3", "*", ""]),
                 expires_seconds: *self
                     .rng

@@ -136,6 +136,7 @@ impl GatewayWatchStreams {
                         takers: failover_targets,
                         gateways,
                         log_time_ms,
+                        has_healthier_peer: load.and_then(|load| load.has_healthier_peer),
                     })),
                 ));
             }
@@ -231,6 +232,7 @@ impl GatewayWatchStreams {
             effects.unwatch.push(key);
             return;
         };
+
         // This stream replaces any older stream of the same gateway.
         let older: Vec<_> = self
             .watchers
@@ -246,9 +248,14 @@ impl GatewayWatchStreams {
         let mut orders = leg_orders(tenant, &watcher.gateway, watcher.incarnation);
         orders.iter_mut().for_each(|order| vault.unmask_order(tenant, order));
         effects.watch.extend(order_messages(orders).map(|message| (key, message)));
-        let draining = tenant.gateway_load(&watcher.gateway).is_some_and(|load| load.draining);
+
+        let load = tenant.gateway_load(&watcher.gateway);
+        let draining = load.is_some_and(|load| load.draining);
+        let up_since_ms = load.and_then(|load| load.since_ms).unwrap_or_default();
         let lease_ms = u32::try_from(self.limits.lease_us / 1_000).unwrap_or(u32::MAX);
-        effects.watch.push((key, watch_reply(Kind::InSync(InSync { draining, lease_ms }))));
+        effects
+            .watch
+            .push((key, watch_reply(Kind::InSync(InSync { draining, lease_ms, up_since_ms }))));
         watcher.attached = true;
         watcher.last_sent_us = now_us;
         self.watchers.insert(key, watcher);
