@@ -2,12 +2,12 @@
 //! bytes. Records are keyed by the Raft log entry that produced them, so writes are idempotent.
 
 mod export_buffer;
+mod low_disk_space;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
 
 pub use export_buffer::OutboxUsage;
 
@@ -22,13 +22,6 @@ const PRUNE_SLACK_DIVISOR: u64 = 16;
 const PRUNE_SLACK_MAX: u64 = 62_500;
 /// Number of records that each insert deletes from a shard whose limit has been lowered by much.
 const SHRINK_STEP: u64 = 100;
-/// Minimum number of records pruned at once when disk space is low, to avoid frequent scans.
-const PRUNE_BATCH_MIN: u64 = 1_000;
-/// When disk space becomes low, the number of stored records is divided by this value to decide how
-/// many to delete. A value of 4 deletes a quarter of them.
-const LOW_SPACE_PRUNE_DIVISOR: u64 = 4;
-/// Interval between checks of free disk space. Heavy write traffic triggers extra checks.
-const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Shard numbers from this value up do not belong to Raft groups. They are used to store long-term
 /// statistics, which have their own retention period.
 ///
@@ -194,20 +187,10 @@ pub struct CdrOutbox {
     /// rows.
     totals: KvTable,
     counts: Arc<Mutex<BTreeMap<u32, ShardRecordCount>>>,
-    low_space: Arc<Mutex<LowDiskSpaceState>>,
+    low_space: Arc<Mutex<low_disk_space::LowDiskSpaceState>>,
     export_buffer: Arc<Mutex<export_buffer::ExportBuffer>>,
     folder: Arc<PathBuf>,
     limits: CdrOutboxLimits,
-}
-
-/// Tracks whether disk space is low, and how many records must be pruned as a result.
-#[derive(Default)]
-struct LowDiskSpaceState {
-    checked_at: Option<Instant>,
-    /// Records added since the last disk space check.
-    added_since_check: u64,
-    is_low: bool,
-    prune_backlog: u64,
 }
 
 impl CdrOutbox {
@@ -295,52 +278,6 @@ impl CdrOutbox {
             }
         }
         Ok(new)
-    }
-
-    /// Returns the shard from which old records should be deleted to save disk space, and how many,
-    /// or `None` if no deletion is due. `added` is the number of records that were just stored.
-    /// While disk space is low, each new record causes an old one to be deleted.
-    pub fn records_to_prune(&self, added: u64) -> Option<(u32, u64)> {
-        let mut low_space = self.low_space.lock().unwrap_or_else(PoisonError::into_inner);
-        low_space.added_since_check += added;
-        if low_space.added_since_check >= PRUNE_BATCH_MIN
-            || low_space
-                .checked_at
-                .is_none_or(|checked_at| checked_at.elapsed() >= SPACE_CHECK_INTERVAL)
-        {
-            // If free space cannot be measured, assume that there is enough. If the disk is broken,
-            // a write will soon report that anyway.
-            let is_low = self.measure_disk().is_some_and(DiskSpace::is_low);
-            // When disk space has just become low, prune a large share of the records at once,
-            // because the database needs free space to reclaim deleted rows.
-            let became_low = is_low && !low_space.is_low;
-            let prune_backlog = if became_low {
-                self.usage().stored / LOW_SPACE_PRUNE_DIVISOR
-            } else {
-                low_space.prune_backlog
-            };
-            *low_space = LowDiskSpaceState {
-                checked_at: Some(Instant::now()),
-                added_since_check: 0,
-                is_low,
-                prune_backlog,
-            };
-        }
-        low_space.prune_backlog =
-            if low_space.is_low { low_space.prune_backlog + added } else { 0 };
-        if low_space.prune_backlog < PRUNE_BATCH_MIN {
-            return None;
-        }
-        // Choose the shard with the most records, preferring ordinary shards to long-term
-        // statistics. Delete at most half of its records now, and leave the other pending deletions
-        // for the next call.
-        let counts = self.counts();
-        let many = counts.iter().filter(|(_, total)| total.records > 2 * PRUNE_BATCH_MIN);
-        let (shard, total) =
-            many.max_by_key(|(shard, total)| (**shard < PSEUDO_SHARD_MIN, total.records))?;
-        let now = low_space.prune_backlog.min(total.records / 2);
-        low_space.prune_backlog -= now;
-        Some((*shard, now))
     }
 
     /// Removes a shard's oldest entries until at least `count` records are gone.
@@ -778,29 +715,5 @@ mod tests {
             .expect("the records are stored");
         drop(outbox);
         assert_eq!(open().len(1), 20, "an outdated saved count is ignored");
-    }
-
-    #[test]
-    fn low_space_pruning_spreads_across_shards() {
-        const SHARDS: u64 = 10;
-        let folder = tempfile::tempdir().expect("the temporary directory is created");
-        let limits = CdrOutboxLimits {
-            disk_space: |_| Ok(DiskSpace { size: 100, free: 1 }),
-            ..CdrOutboxLimits::default()
-        };
-        let outbox =
-            CdrOutbox::open(&folder.path().join("outbox"), limits).expect("the storage opens");
-        let many = vec![TaggedOutboxRecord { tag: b"", record: b"." }; 100];
-        for index in 0..SHARDS * 30 {
-            outbox.put((index % SHARDS) as u32, index, &many).expect("the records are stored");
-        }
-        while let Some((shard, prune_backlog)) = outbox.records_to_prune(0) {
-            outbox.prune(shard, prune_backlog).expect("the records are pruned");
-        }
-        let kept: u64 = (0..SHARDS as u32).map(|shard| outbox.len(shard)).sum();
-        assert!(
-            (20_000..=24_000).contains(&kept),
-            "about a quarter of the 30,000 records is pruned, but {kept} remain"
-        );
     }
 }
