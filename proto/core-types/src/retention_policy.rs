@@ -37,6 +37,12 @@ impl RetentionPolicy {
         periods.reduce(RetentionPeriod::longest).unwrap_or_else(|| self.of_queue(""))
     }
 
+    /// Returns the periods of a recording whose call may have been in any queue.
+    #[must_use]
+    pub fn of_unknown_call(&self) -> RetentionPeriod {
+        self.queues.values().copied().fold(self.of_queue(""), RetentionPeriod::longest)
+    }
+
     /// Returns true if any recording can have a minimum retention period.
     #[must_use]
     pub fn has_minimum(&self) -> bool {

@@ -12,6 +12,7 @@ mod backup_status;
 mod config_history;
 mod config_version_cache;
 mod creation_times;
+mod data_losses;
 mod database_journal;
 mod directory_snapshot;
 mod directory_state_machine;
@@ -48,6 +49,8 @@ use config::{DocumentStore, PrunableDocuments};
 pub use config_history::ConfigHistory;
 pub use config_history::{VersionFilter, key_to_proto};
 pub use config_version_cache::{ChangedDocument, ConfigVersionRange};
+pub use data_losses::describe_loss;
+pub(crate) use data_losses::loss_audit;
 pub use directory_snapshot::DirectorySnapshotWriter;
 pub use directory_state_machine::DirectoryStateMachine;
 pub use flow_drafts::DRAFT_CHANGED;
@@ -123,6 +126,8 @@ pub struct Directory {
     history_database: String,
     database_copy: Option<DatabaseCopy>,
     journal: journal::Journal,
+    /// The reports of lost data, oldest first.
+    losses: Vec<proto::v1::DataLoss>,
     at_ms: u64,
     time_jump: proto::v1::TimeJump,
 }
@@ -236,6 +241,7 @@ impl Directory {
             Some(Kind::DetachDatabase(id)) => self.detach_database(&id),
             Some(Kind::WriteJournal(write)) => self.write_journal(write),
             Some(Kind::ResumeDatabase(selection)) => self.resume_database(&selection),
+            Some(Kind::ReportLoss(loss)) => self.report_loss(loss),
             Some(Kind::ChangeRecordingKeys(change)) => self.change_recording_keys(change),
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::ConfirmTime(_)) => self.confirm_time(),

@@ -43,6 +43,7 @@ mod cluster_join;
 pub mod cluster_members;
 pub mod config_distributor;
 pub mod core;
+pub mod data_losses;
 pub mod dependency_health;
 pub mod directory;
 mod disk_failure;

@@ -133,6 +133,7 @@ impl JobCoordinator {
         if !jobs.any(|job| job.kind() == ScheduledJobKind::RecordingProcessing) {
             state.recordings_waiting_since_ms = None;
             recordings.set_backlog(0);
+            self.dispatcher.set_quarantined_audio(Vec::new());
             return recordings.set_delay(0);
         }
         let since_ms = *state.recordings_waiting_since_ms.get_or_insert(now_ms);

@@ -8,6 +8,7 @@ mod campaign_dialler;
 pub mod campaign_tasks;
 pub mod conversation_hub;
 mod database_journal;
+mod directory_gauges;
 mod email_delivery;
 pub mod erasure_replay;
 mod evaluation_sampling;
@@ -69,6 +70,7 @@ impl FeatureTasks {
 
         spawn_database_tasks(config, context, tasks);
         spawn_job_coordinator(config, context, tasks);
+        tasks.spawn_on(directory_gauges::run(shards.clone(), metrics.history.clone()), io_runtime);
         let email_permits = EmailPermits::default();
         spawn_lookups_and_emails(config, context, external_requests, &email_permits, tasks);
 

@@ -14,8 +14,8 @@ mod tenant_journal;
 mod tests;
 
 use api_types::v1::{
-    BufferedSms, DatabaseRewind, DatabaseSuspension, JournalEntry, JournalHead, JournalRead,
-    JournalRecovery, JournalReply,
+    BufferedSms, DatabaseRewind, DatabaseSuspension, JournalEntry, JournalHead, JournalReach,
+    JournalRead, JournalRecovery, JournalReply,
 };
 pub use sms_buffer::BufferFull;
 pub use snapshot::JournalParts;
@@ -81,6 +81,19 @@ impl Journal {
         self.tenants.get(tenant).map_or(0, |journal| journal.head().position)
     }
 
+    /// Returns the shortest reach among the selected tenants, unless none of them has a journal.
+    #[must_use]
+    pub fn reach(&self, is_selected: impl Fn(&str) -> bool, now_ms: u64) -> Option<JournalReach> {
+        let in_cluster = self.size();
+        let selected = self.tenants.iter().filter(|(name, _)| is_selected(name));
+        selected.flat_map(|(_, journal)| journal.reach(in_cluster, now_ms)).reduce(|one, other| {
+            JournalReach {
+                current_ms: one.current_ms.min(other.current_ms),
+                forecast_ms: one.forecast_ms.min(other.forecast_ms),
+            }
+        })
+    }
+
     /// Returns true while a tenant's campaigns, SMS and retention are suspended.
     #[must_use]
     pub fn is_suspended(&self, tenant: &str) -> bool {
@@ -107,8 +120,7 @@ impl Journal {
         let has_items = !entry.changes.is_empty() || !entry.messages.is_empty();
         self.tenant(tenant).append(JournalEntry { at_ms: now_ms, ..entry });
         if has_items {
-            let in_cluster =
-                self.tenants.values().map(TenantJournal::size).fold(Size::default(), Size::plus);
+            let in_cluster = self.size();
             self.tenant(tenant).trim(in_cluster);
         }
         Ok(())
@@ -200,6 +212,10 @@ impl Journal {
         for name in names {
             self.tenant(&name).continue_after_restore(now_ms);
         }
+    }
+
+    fn size(&self) -> Size {
+        self.tenants.values().map(TenantJournal::size).fold(Size::default(), Size::plus)
     }
 
     fn tenant(&mut self, name: &str) -> &mut TenantJournal {

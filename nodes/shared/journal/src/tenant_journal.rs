@@ -1,5 +1,7 @@
 //! One tenant's entries and totals, and the marks that say how far back they are complete.
 
+mod reach;
+
 use std::{ops::Bound, sync::Arc};
 
 use api_types::v1::{
@@ -123,19 +125,26 @@ impl TenantJournal {
         Size { changes: self.changes.items, messages: self.messages.items }
     }
 
-    /// Drops the oldest entries beyond the limits, given the size of all journals together.
-    pub(crate) fn trim(&mut self, in_cluster: Size) {
+    /// Returns how much the tenant may keep, given the size of all journals together.
+    fn limits(&self, in_cluster: Size) -> Size {
         let limit = |own: usize, all: usize, own_max: usize| {
             (own_max * TENANTS_AT_LIMIT_MAX)
                 .saturating_sub(all - own)
                 .clamp(own_max / GUARANTEED_PART, own_max)
         };
-        let changes_max = limit(self.changes.items, in_cluster.changes, CHANGES_MAX);
-        let messages_max = limit(self.messages.items, in_cluster.messages, MESSAGES_MAX);
-        while self.changes.items > changes_max {
+        Size {
+            changes: limit(self.changes.items, in_cluster.changes, CHANGES_MAX),
+            messages: limit(self.messages.items, in_cluster.messages, MESSAGES_MAX),
+        }
+    }
+
+    /// Drops the oldest entries beyond the limits.
+    pub(crate) fn trim(&mut self, in_cluster: Size) {
+        let limits = self.limits(in_cluster);
+        while self.changes.items > limits.changes {
             self.drop_oldest(|journal| &mut journal.changes);
         }
-        while self.messages.items > messages_max {
+        while self.messages.items > limits.messages {
             self.drop_oldest(|journal| &mut journal.messages);
         }
     }

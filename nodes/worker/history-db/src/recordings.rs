@@ -26,6 +26,7 @@ mod locked_objects;
 mod manifest_jobs;
 mod participants;
 mod protection;
+mod quarantine;
 mod retention;
 mod scoped_holds;
 mod search;
@@ -36,11 +37,13 @@ pub use self::{
     files::{AssembledFile, AssemblyInput, FileContents, FileKey, StoredFile},
     jobs::{DueJobs, Job, JobKind, JobOutcome, JobState},
     legal_holds::LegalHold,
+    quarantine::UNKNOWN_CALL,
 };
 pub(crate) use self::{
     callbacks::store_callbacks,
     deletion::{delete, erase, preview_erasure, recordings_of_call},
     ingest::store,
     legal_holds::replay_legal_hold,
+    quarantine::release,
     scoped_holds::{insert_scoped_hold, mark_scoped_hold_released},
 };

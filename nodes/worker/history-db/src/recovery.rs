@@ -146,6 +146,9 @@ impl Recovery<'_> {
                     recordings::mark_scoped_hold_released(tx, tenant, *id).await?;
                 }
                 Change::RecordingsExpired(_) => {}
+                Change::RecordingReleased(id) => {
+                    Box::pin(recordings::release(tx, tenant, &[*id])).await?;
+                }
                 Change::RecordingDeleted(id) => {
                     Box::pin(recordings::delete(tx, tenant, &[*id])).await?;
                 }

@@ -16,6 +16,7 @@ mod manifest_folders;
 mod manifest_jobs;
 mod manifest_sync;
 mod playback;
+mod quarantine;
 mod recording_config;
 mod recording_error;
 mod recording_metrics;
@@ -155,6 +156,9 @@ impl RecordingArchive {
             Request::Delete(id, responder) => {
                 responder.reply(page_of(Box::pin(user_changes::delete(&context, id)).await?))
             }
+            Request::ResolveQuarantine(decision, responder) => {
+                responder.reply(Box::pin(quarantine::resolve(&context, &decision)).await?)
+            }
             Request::CompareRetention(comparison, responder) => {
                 responder.reply(database.compare_retention(tenant, &comparison).await?)
             }
@@ -210,8 +214,9 @@ impl RecordingArchive {
             // Background work.
             Request::ListDue(_, responder) => {
                 let due = database.due_recording_jobs(context.now_ms()).await?;
+                let quarantined = database.quarantined_audio(context.now_ms()).await?;
                 let tenants = due.tenants.iter().map(|tenant| tenant.display_name().to_owned());
-                responder.reply((tenants.collect(), due.backlog, due.backlog_since_ms))
+                responder.reply((tenants.collect(), due.backlog, due.backlog_since_ms, quarantined))
             }
             Request::Process(_, responder) => responder.reply(self.jobs.process(&context).await?),
             Request::Expire(rules, responder) => responder.reply(expire(&context, &rules).await?),

@@ -7,6 +7,7 @@
 mod check_run;
 mod cluster_checks;
 mod comparisons;
+mod data_checks;
 mod processes;
 #[cfg(test)]
 mod tests;

@@ -7,6 +7,7 @@
 mod conversion;
 mod key_management;
 mod links;
+mod quarantine;
 mod reindex;
 mod search;
 
@@ -28,14 +29,14 @@ use node_api::{
 };
 use node_tasks::recording_archive::RecordingTasks;
 use proto::v1::{
-    CallRecording, CreateRecordingLinkRequest, DeleteRecordingRequest, GetRecordingAudioRequest,
-    GetRecordingRequest, GetRecordingStatusRequest, HistoryVisibility, LegalHoldChange,
-    ListRecordingKeysRequest, ListRecordingsRequest, ListRecordingsResponse, RecordingAudioBlock,
-    RecordingKeyInfo, RecordingKeyList, RecordingLink, RecordingPage, RecordingRange,
-    RecordingState, RecordingStatus, RecordingTask, ReencryptRecordingKeysRequest,
-    ReindexRecordingsRequest, ReindexRecordingsResponse, ReleaseLegalHoldRequest,
-    RotateRecordingKeyRequest, SetLegalHoldRequest, recordings_client::RecordingsClient,
-    recordings_server,
+    CallRecording, CreateRecordingLinkRequest, DeleteQuarantinedRequest, DeleteRecordingRequest,
+    GetRecordingAudioRequest, GetRecordingRequest, GetRecordingStatusRequest, HistoryVisibility,
+    LegalHoldChange, ListRecordingKeysRequest, ListRecordingsRequest, ListRecordingsResponse,
+    QuarantineOutcome, RecordingAudioBlock, RecordingKeyInfo, RecordingKeyList, RecordingLink,
+    RecordingPage, RecordingRange, RecordingState, RecordingStatus, RecordingTask,
+    ReencryptRecordingKeysRequest, ReindexRecordingsRequest, ReindexRecordingsResponse,
+    ReleaseLegalHoldRequest, ReleaseQuarantinedRequest, RotateRecordingKeyRequest,
+    SetLegalHoldRequest, recordings_client::RecordingsClient, recordings_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -72,6 +73,9 @@ impl recordings_server::Recordings for RecordingsService {
         let (scope, level) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
         let planner = self.history.planner(scope, level).await?;
         let filter = request.into_inner();
+        if filter.quarantined {
+            self.require_quarantine().await?;
+        }
         if filter.with_stops || filter.with_pauses || filter.with_one_way_audio {
             let what = "a search for stops, pauses or one-way audio";
             self.history.require_missed_recordings(what).await?;
@@ -205,6 +209,22 @@ impl recordings_server::Recordings for RecordingsService {
             "" => Response::new(recording),
             reason => with_outcome(recording, &format!("released the hold for: {reason}")),
         })
+    }
+
+    async fn release_quarantined(
+        &self,
+        request: Request<ReleaseQuarantinedRequest>,
+    ) -> Result<Response<QuarantineOutcome>, Status> {
+        let access = self.access(&request).await?;
+        self.release_from_quarantine(&access, request.into_inner()).await
+    }
+
+    async fn delete_quarantined(
+        &self,
+        request: Request<DeleteQuarantinedRequest>,
+    ) -> Result<Response<QuarantineOutcome>, Status> {
+        let access = self.access(&request).await?;
+        self.delete_from_quarantine(&access, request.into_inner().ids).await
     }
 
     async fn list_recording_keys(
@@ -344,6 +364,10 @@ fn check_playable(recording: &CallRecording, expected_sha256: &str) -> Result<()
             return Ok(());
         }
         RecordingState::Ready => "has been assembled again with late audio; download it again",
+        RecordingState::Quarantined => {
+            "is in quarantine, because its call's records are missing; an admin can release it with \
+             `cordctl recording quarantine release`"
+        }
         RecordingState::Recording => "is still in progress; try again after the call",
         RecordingState::Processing | RecordingState::Unspecified => match &*recording.error {
             "" => "is being processed; try again in a few seconds",

@@ -105,6 +105,7 @@ impl Directory {
     pub(super) fn resume_database(&mut self, selection: &str) -> Result<(), Rejection> {
         self.check_journal_version()?;
         self.journal.resume(Some(selection).filter(|name| !name.is_empty()));
+        self.acknowledge_losses(selection);
         Ok(())
     }
 

@@ -176,6 +176,7 @@ impl Directory {
                 time_jump: self.time_jump.saved(),
                 history_database: self.history_database.clone(),
                 database_copy: self.database_copy.clone(),
+                losses: self.losses.clone(),
                 ..DirectorySnapshot::default()
             },
         ] {
@@ -312,6 +313,7 @@ impl Directory {
             idempotency: IdempotencyRecords::restore(snapshot.idempotency_records),
             history_database: snapshot.history_database,
             database_copy: snapshot.database_copy,
+            losses: snapshot.losses,
             journal: Journal::restore(snapshot.journal),
             at_ms: snapshot.at_ms,
             time_jump: snapshot.time_jump.unwrap_or_default(),

@@ -6,7 +6,7 @@ use prometheus_client::{
     metrics::{counter::Counter, gauge::Gauge},
     registry::Registry,
 };
-use proto::v1::HistoryExportStatus;
+use proto::v1::{HistoryExportStatus, JournalReach};
 
 /// The time that is reported for the buffer of an idle node.
 const BUFFER_LEFT_SECONDS_MAX: u64 = 365 * 86_400;
@@ -22,6 +22,11 @@ pub struct HistoryMetrics {
     refused_workers: Gauge,
     recent_rewinds: Gauge,
     suspended_tenants: Gauge,
+    quarantined_recordings: Gauge,
+    losses: Gauge,
+    journal_reach: Gauge,
+    journal_forecast: Gauge,
+    directory_size: Gauge,
     /// Records that this node has written to the database.
     pub records: Counter,
     /// Ranges of records that were lost before they reached the database.
@@ -32,6 +37,8 @@ pub struct HistoryMetrics {
 
 impl HistoryMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
+        self.register_directory(registry);
+
         registry.register(
             "history_database_configured",
             "1 if the cluster has a history database, otherwise 0",
@@ -78,6 +85,13 @@ impl HistoryMetrics {
             self.suspended_tenants.clone(),
         );
         registry.register(
+            "quarantined_recordings",
+            "Number of recordings whose call records are missing, and which wait for an admin. Only \
+             the leader of shard 0 reports it",
+            self.quarantined_recordings.clone(),
+        );
+
+        registry.register(
             "history_records",
             "Records that this node has written to the history database",
             self.records.clone(),
@@ -93,6 +107,49 @@ impl HistoryMetrics {
             "Failed attempts to delete expired rows from the history database",
             self.retention_failures.clone(),
         );
+    }
+
+    fn register_directory(&self, registry: &mut Registry) {
+        registry.register(
+            "data_losses",
+            "Number of reports of lost data. `cordctl status` shows them, and `cordctl database \
+             resume` acknowledges them",
+            self.losses.clone(),
+        );
+        registry.register(
+            "journal_reach_seconds",
+            "How far back the journal of the history database is complete for every tenant. At most \
+             36 days",
+            self.journal_reach.clone(),
+        );
+        registry.register(
+            "journal_forecast_seconds",
+            "How far back the journal will reach at the rate of the last 24 hours. At most 36 days",
+            self.journal_forecast.clone(),
+        );
+        registry.register(
+            "directory_size_bytes",
+            "Size of a snapshot of the directory (shard 0), measured every ten minutes",
+            self.directory_size.clone(),
+        );
+    }
+
+    /// Reports the number of losses that no admin has acknowledged.
+    pub fn set_losses(&self, count: usize) {
+        self.losses.set(super::gauge_value(count as u64));
+    }
+
+    /// Reports the journal's reach. `None` means that it is empty, so it lacks nothing.
+    pub fn set_journal_reach(&self, reach: Option<JournalReach>) {
+        let seconds =
+            |ms: Option<u64>| super::gauge_value(ms.unwrap_or(journal::RETENTION_MS) / 1_000);
+        self.journal_reach.set(seconds(reach.map(|reach| reach.current_ms)));
+        self.journal_forecast.set(seconds(reach.map(|reach| reach.forecast_ms)));
+    }
+
+    /// Reports the size of the directory's snapshot.
+    pub fn set_directory_size(&self, bytes: usize) {
+        self.directory_size.set(super::gauge_value(bytes as u64));
     }
 
     /// Reports how often the database has gone back in time, and for how many tenants work is
@@ -111,5 +168,8 @@ impl HistoryMetrics {
         let left_ms = status.and_then(|status| status.buffer_left_ms).unwrap_or(u64::MAX);
         self.buffer_left.set((left_ms / 1_000).min(BUFFER_LEFT_SECONDS_MAX) as f64);
         self.refused_workers.set(status.map_or(0, |status| status.refused_workers.into()));
+        let quarantined = status.iter().flat_map(|status| &status.quarantined_audio);
+        self.quarantined_recordings
+            .set(super::gauge_value(quarantined.map(|it| it.recordings).sum()));
     }
 }

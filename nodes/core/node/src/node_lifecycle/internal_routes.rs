@@ -129,6 +129,7 @@ fn add_gateway_services(routes: &mut RoutesBuilder, context: &NodeContext) {
     let followers =
         GatewayConfigStreams::new(owners.clone(), members.clone(), directory.clone(), vitals);
     let shard = ShardService::new(
+        context.shards.clone(),
         owners.clone(),
         followers,
         refused.clone(),

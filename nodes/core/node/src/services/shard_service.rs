@@ -14,10 +14,11 @@ use actix::Addr;
 use futures::{Stream, StreamExt as _, future::ready};
 use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{
-    BlfStatusList, Command, DirectoryView, FollowRequest, GatewayRefusals, GatewaySipTrace,
-    LocateReply, LocateRequest, NotLeader, Outcome, Rejection, RejectionCode, ReportRefusalsReply,
-    ReportSpoolReply, SipTraceRequest, SpoolReport, Submission, SubmitReply, SubmitRequest,
-    WatchBlfRequest, WatchReply, WatchRequest, command, outcome, shard_server, watch_reply,
+    BlfStatusList, Command, DataLoss, DirectoryView, FollowRequest, GatewayRefusals,
+    GatewaySipTrace, LocateReply, LocateRequest, NotLeader, Outcome, Rejection, RejectionCode,
+    ReportRefusalsReply, ReportSpoolReply, SipTraceRequest, SpoolReport, Submission, SubmitReply,
+    SubmitRequest, WatchBlfRequest, WatchReply, WatchRequest, command, outcome, shard_server,
+    watch_reply,
 };
 use tokio::{
     sync::{mpsc, oneshot},
@@ -32,6 +33,7 @@ use crate::{
         ShardActor, SubmitCommands,
     },
     core::INTERNAL_COMMAND_ERROR,
+    data_losses,
     gateway_spools::SpoolReports,
     grpc_metadata::FROM_NODE_HEADER,
     rbac::{is_from_node, require_caller_name, require_own_name},
@@ -39,6 +41,7 @@ use crate::{
     resource_limits::{self, ResourceLimit},
     services::{gateway_config_streams::GatewayConfigStreams, presence_stream},
     shard_actor_map::ShardActorMap,
+    shard_router::ShardRouter,
     sip_trace_relay::SipTraceRelay,
 };
 
@@ -61,6 +64,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// The implementation of the `Shard` gRPC service.
 #[derive(Clone)]
 pub(crate) struct ShardService {
+    shards: ShardRouter,
     owners: ShardActorMap,
     directory_streams: GatewayConfigStreams,
     refused: RefusedCallReports,
@@ -73,6 +77,7 @@ impl ShardService {
     /// Creates a service that forwards requests to these shard actors.
     #[must_use]
     pub(crate) fn new(
+        shards: ShardRouter,
         owners: ShardActorMap,
         directory_streams: GatewayConfigStreams,
         refused_calls: RefusedCallReports,
@@ -80,6 +85,7 @@ impl ShardService {
         trace_relay: SipTraceRelay,
     ) -> Self {
         Self {
+            shards,
             owners,
             directory_streams,
             refused: refused_calls,
@@ -246,7 +252,14 @@ impl shard_server::Shard for ShardService {
         request: Request<SpoolReport>,
     ) -> Result<Response<ReportSpoolReply>, Status> {
         require_own_name(&request, AccessRole::Gateway, &request.get_ref().gateway)?;
-        self.spools.store(request.into_inner());
+        let mut report = request.into_inner();
+        let losses = std::mem::take(&mut report.losses);
+        let source = format!("gateway {}", report.gateway);
+        self.spools.store(report);
+        for loss in losses {
+            let loss = DataLoss { source: source.clone(), ..loss };
+            data_losses::report(&self.shards, loss).await.map_err(Status::unavailable)?;
+        }
         Ok(Response::new(ReportSpoolReply {}))
     }
 

@@ -7,7 +7,8 @@
 
 use cluster_version::Feature;
 use proto::v1::{
-    DatabaseContents, DatabaseRefusal, DatabaseStatus, TaskPriority, WorkerCapability,
+    DatabaseContents, DatabaseRefusal, DatabaseStatus, QuarantinedAudio, TaskPriority,
+    WorkerCapability,
 };
 
 use super::{
@@ -70,6 +71,16 @@ impl TaskDispatcher {
     /// Returns true if a connected worker with a database does not support a cluster version.
     pub fn has_database_worker_below(&self, version: u32) -> bool {
         self.state().database_workers().any(|(_, status)| !supports(status, version))
+    }
+
+    /// Stores how many recordings each tenant has in quarantine.
+    pub fn set_quarantined_audio(&self, counts: Vec<QuarantinedAudio>) {
+        self.state().quarantined_audio = counts;
+    }
+
+    /// Returns the tenants with recordings in quarantine, if this node leads the directory.
+    pub fn quarantined_audio(&self) -> Vec<QuarantinedAudio> {
+        self.state().quarantined_audio.clone()
     }
 
     /// Stores what a check has found in the database.

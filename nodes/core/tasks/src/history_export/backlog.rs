@@ -16,9 +16,28 @@ pub(super) struct Backlog {
     /// The log entries `(after, until]` have been counted.
     after: u64,
     until: u64,
+    /// Records up to this log index may have been dropped before they were counted.
+    uncounted_until: u64,
 }
 
 impl Backlog {
+    /// Returns how many records after the log index `after` have been dropped, or 0 if that is
+    /// unknown. This call blocks.
+    pub(super) fn dropped(
+        self,
+        store: &RecordStore,
+        shard: u32,
+        after: u64,
+    ) -> Result<u64, RaftStoreError> {
+        if after != self.after
+            || self.uncounted_until > after
+            || pruned_until(store, shard) > self.until
+        {
+            return Ok(0);
+        }
+        Ok(self.records.saturating_sub(store.count(shard, after, self.until)?))
+    }
+
     /// Returns the backlog of the entries after the log index `after`. This call blocks.
     pub(super) fn updated(
         self,
@@ -27,7 +46,8 @@ impl Backlog {
         after: u64,
     ) -> Result<Self, RaftStoreError> {
         let until = store.last_index(shard).max(after);
-        let records = if (self.after..self.until).contains(&after) {
+        let is_continued = (self.after..self.until).contains(&after);
+        let records = if is_continued {
             let remaining = self.records.saturating_sub(store.count(shard, self.after, after)?);
             remaining + store.count(shard, self.until, until)?
         } else {
@@ -36,6 +56,16 @@ impl Backlog {
         // Records that were dropped can no longer be subtracted when the export passes them. Once
         // it moves again, the backlog is at most what the buffer holds.
         let records = if after > self.after { records.min(store.stored(shard)) } else { records };
-        Ok(Self { records, oldest_ms: store.first_time_after(shard, after)?, after, until })
+
+        let counted_from = if is_continued && after == self.after { self.until } else { after };
+        let pruned = pruned_until(store, shard);
+        let uncounted_until = if pruned > counted_from { pruned } else { self.uncounted_until };
+        let oldest_ms = store.first_time_after(shard, after)?;
+        Ok(Self { records, oldest_ms, after, until, uncounted_until })
     }
+}
+
+/// Returns the log index up to which this node has dropped a shard's records.
+pub(super) fn pruned_until(store: &RecordStore, shard: u32) -> u64 {
+    store.gaps(shard).iter().find(|gap| gap.pruned).map_or(0, |gap| gap.until)
 }

@@ -5,10 +5,12 @@ use std::{collections::BTreeSet, time::Duration};
 use api_types::{TenantName, worker_tasks::StoreHistory};
 use cluster_version::Feature;
 use history::ExportCursor;
-use node::{metrics::campaign_metrics::CampaignMetrics, record_backfill::fetch_next_chunk};
+use node::{
+    data_losses, metrics::campaign_metrics::CampaignMetrics, record_backfill::fetch_next_chunk,
+};
 use proto::v1::{
-    DatabaseRewind, JournalRecovery, JournalWrite, Record, StoreHistoryTask, directory_entry,
-    journal_write,
+    DataLoss, DatabaseRewind, JournalRecovery, JournalWrite, Record, StoreHistoryTask,
+    directory_entry, journal_write,
 };
 use tokio::time::timeout;
 
@@ -111,7 +113,9 @@ impl ExportEnvironment for ClusterEnvironment {
                 .await;
     }
 
-    fn count_gap(&self) {
+    async fn report_loss(&self, loss: DataLoss) -> Result<(), String> {
+        data_losses::report(&self.export.shards, loss).await?;
         self.export.metrics.gaps.inc();
+        Ok(())
     }
 }

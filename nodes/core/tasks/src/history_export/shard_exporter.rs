@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use cluster::RaftStoreError;
 use history::{ExportCursor, RecordChunk, RecordStore};
-use proto::v1::{DatabaseRewind, Record, record::Kind};
+use proto::v1::{DataLoss, DatabaseRewind, Record, record::Kind};
 use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
-use super::backlog::Backlog;
+use super::backlog::{Backlog, pruned_until};
 
 /// The most chunks of the record store in one batch, about 3 MiB. A larger batch has more of each
 /// call's records, so the database updates fewer rows and catches up faster. But a batch locks its
@@ -49,8 +49,8 @@ pub(super) trait ExportEnvironment {
     /// Returns the applied log index, if a quorum confirms that this node leads the shard.
     async fn confirmed_applied_index(&self) -> Option<u64>;
 
-    /// Counts a range of records that will never reach the database.
-    fn count_gap(&self);
+    /// Reports a range of records that will never reach the database.
+    async fn report_loss(&self, loss: DataLoss) -> Result<(), String>;
 
     /// Reports that the database has lost records that it had stored.
     async fn report_rewind(&self, rewind: DatabaseRewind);
@@ -307,15 +307,16 @@ impl ShardExporter {
             Some(chunk) => chunk.from,
             None => missing_until,
         };
+
         // Waiting for pruned records would only let more of them be pruned.
-        let gaps = self.records.gaps(self.shard);
-        let pruned_until = gaps.iter().find(|gap| gap.pruned).map_or(0, |gap| gap.until);
+        let pruned_until = pruned_until(&self.records, self.shard);
         let through = if pruned_until > after {
             lost_until.min(pruned_until)
         } else {
             self.wait_for_gap(after, is_node_down)?;
             lost_until
         };
+
         if self.rewound_from.is_some() && self.rewind.lost.is_empty() {
             let lost = format!(
                 "the earlier CDRs and events of shard {}, which the nodes no longer hold",
@@ -323,20 +324,56 @@ impl ShardExporter {
             );
             self.rewind.lost.push(lost);
         }
-        // The first export starts with the oldest record that the nodes still hold.
-        if self.cursor != Some(ExportCursor::default()) {
-            let until_ms = self.read(move |it, shard| it.first_time_after(shard, through)).await?;
-            environment.count_gap();
-            tracing::error!(
-                shard = self.shard,
-                from_ms = self.cursor.map(|cursor| cursor.at_ms),
-                until_ms,
-                "records were lost before they reached the history database; if the database was \
-                 down, give the nodes larger disks"
-            );
+        // The first export starts with the oldest record that the nodes still hold, so it has lost
+        // only what it was already waiting to write.
+        let was_waiting = self.progress.borrow().backlog.records > self.records.stored(self.shard);
+        if self.cursor != Some(ExportCursor::default()) || was_waiting {
+            self.report_loss(environment, after, through, through == pruned_until).await?;
         }
         self.follows_gap = true;
         Ok(RecordChunk { from: through, through, entries: Vec::new() })
+    }
+
+    /// Reports the loss of the log entries `(after, through]`. The export passes them only once that
+    /// has succeeded. `is_all_pruned` is true if they include all that this node has dropped.
+    async fn report_loss(
+        &self,
+        environment: &impl ExportEnvironment,
+        after: u64,
+        through: u64,
+        is_all_pruned: bool,
+    ) -> Result<(), String> {
+        let backlog = self.progress.borrow().backlog;
+        let dropped = self.read(move |it, shard| backlog.dropped(it, shard, after)).await?;
+        // Only a node that had counted the records before it dropped them knows their number.
+        let (amount, what) = match is_all_pruned && dropped > 0 {
+            true => (dropped, "CDRs and events"),
+            false => (through - after, "Raft log entries with their CDRs and events"),
+        };
+        let from_ms = self.cursor.unwrap_or_default().at_ms;
+        let next_ms = self.read(move |it, shard| it.first_time_after(shard, through)).await?;
+        let gaps = self.records.gaps(self.shard);
+        let until_ms =
+            next_ms.or_else(|| gaps.iter().map(|gap| gap.until_ms).max()).unwrap_or(from_ms);
+
+        let source = format!("shard {}", self.shard);
+        let loss = DataLoss {
+            source,
+            what: what.into(),
+            amount,
+            from_ms,
+            until_ms,
+            ..DataLoss::default()
+        };
+        environment.report_loss(loss).await?;
+        tracing::error!(
+            shard = self.shard,
+            from_ms,
+            until_ms,
+            "records were lost before they reached the history database; if the database was \
+             down, give the nodes larger disks"
+        );
+        Ok(())
     }
 
     /// Appends the records that follow on this node, up to a full batch or the log index `until`.

@@ -83,6 +83,7 @@ impl JobCoordinator {
             let since_ms = Some(result.backlog_since_ms).filter(|since_ms| *since_ms > 0);
             self.state().recordings_waiting_since_ms = since_ms.or(Some(now_us() / 1_000));
             self.metrics.recordings.set_backlog(result.backlog);
+            self.dispatcher.set_quarantined_audio(result.quarantined_audio);
             return Ok(());
         }
         let progress = result.progress.unwrap_or_default();

@@ -23,8 +23,8 @@ pub(crate) enum DatabaseCommand {
     ///
     /// The cluster suspends them when it cannot prove who was contacted or who opted out. `cordctl
     /// status` gives the reasons. Deal with them first, for example by importing a do-not-call list
-    /// again or stopping a campaign. This command also acknowledges the rewinds that `cordctl status`
-    /// reports. It applies to all tenants, unless you select one with --tenant.
+    /// again or stopping a campaign. This command also acknowledges the rewinds and the losses that
+    /// `cordctl status` reports. It applies to all tenants, unless you select one with --tenant.
     ///
     /// JSON output is an object whose field `resumed` lists each suspension that has ended, with its
     /// `tenant`, `since_ms` and `reasons`.

@@ -6,6 +6,7 @@ mod export;
 mod export_index;
 pub(crate) mod key_command;
 mod missed;
+mod quarantine;
 mod recording_views;
 mod reindex;
 mod retention;
@@ -155,6 +156,8 @@ pub(crate) enum RecordingCommand {
     /// with the numbers of recordings that were `added`, `updated`, `removed`, `unchanged` and `failed`.
     Reindex,
     #[command(subcommand)]
+    Quarantine(quarantine::QuarantineCommand),
+    #[command(subcommand)]
     Key(key_command::KeyCommand),
 }
 
@@ -220,6 +223,9 @@ cordctl recording retention
 cordctl recording delete 5f0c1d2e3a4b6978
 cordctl recording status
 cordctl recording reindex                               # after restoring the database
+cordctl recording quarantine list                       # audio whose call records were lost
+cordctl recording quarantine release 5f0c1d2e3a4b6978
+cordctl recording quarantine delete --date yesterday
 cordctl recording key list
 cordctl recording key rotate
 cordctl recording key reencrypt                         # after giving the workers a new master key
@@ -255,6 +261,9 @@ pub(crate) async fn run(
         RecordingCommand::Missed(args) => return missed::run(*args, cluster, output).await,
         RecordingCommand::Status => return reindex::status(cluster, output).await,
         RecordingCommand::Reindex => return reindex::run(cluster, output).await,
+        RecordingCommand::Quarantine(command) => {
+            return Box::pin(quarantine::run(command, cluster, output)).await;
+        }
         RecordingCommand::Key(command) => return key_command::run(&command, cluster, output).await,
         RecordingCommand::Delete { recording: RecordingId { id }, yes } => {
             let what = format!("recording delete {id:016x}");

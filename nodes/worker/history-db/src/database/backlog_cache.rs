@@ -11,28 +11,28 @@ use crate::Error;
 const CACHED_JOBS_MIN: u64 = 1_000;
 const LIFETIME_MS: u64 = 10_000;
 
-/// The number of jobs, and since when the oldest has waited.
-type Backlog = (u64, u64);
+/// The number of jobs, and details such as since when the oldest has waited.
+type Backlog<T> = (u64, T);
 
 /// The latest count with its time. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct BacklogCache(Arc<Mutex<(Backlog, u64)>>);
+pub(crate) struct BacklogCache<T = u64>(Arc<Mutex<(Backlog<T>, u64)>>);
 
-impl BacklogCache {
+impl<T: Clone + Send> BacklogCache<T> {
     /// Returns a recent count of a large backlog, or else awaits `count`.
     pub(crate) async fn get(
         &self,
         now_ms: u64,
-        count: impl Future<Output = Result<Backlog, Error>>,
-    ) -> Result<Backlog, Error> {
+        count: impl Future<Output = Result<Backlog<T>, Error>>,
+    ) -> Result<Backlog<T>, Error> {
         let latest = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (backlog, counted_ms) = *latest();
+        let (backlog, counted_ms) = latest().clone();
         if backlog.0 >= CACHED_JOBS_MIN && now_ms.abs_diff(counted_ms) < LIFETIME_MS {
             return Ok(backlog);
         }
 
         let backlog = count.await?;
-        *latest() = (backlog, now_ms);
+        *latest() = (backlog.clone(), now_ms);
         Ok(backlog)
     }
 }

@@ -240,6 +240,7 @@ pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedH
     let recordings = preview_erasure(db, tenant, &calls).await?;
     Ok(ErasedHistory {
         found: Some(FoundCalls { calls, truncated }),
+        quarantined_recordings: db.count_quarantined(tenant).await?,
         campaign_contacts: crate::campaigns::count_contacts(db, tenant, search).await?,
         ..recordings
     })

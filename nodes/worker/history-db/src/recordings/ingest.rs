@@ -15,6 +15,7 @@ use super::{
     jobs::{self, NewJob},
     json_columns::{format_names, format_spans},
     legal_holds, manifest_jobs, participants, protection,
+    quarantine::{self, UNKNOWN_CALL, UNKNOWN_QUEUES},
     retention::record_expiry,
     teams,
 };
@@ -34,8 +35,14 @@ const LAST_CHUNK_DELAY_MS: u64 = 300;
 
 /// Updates a row with the record of the end. A ready recording keeps its state and duration until
 /// it is assembled again. The phone numbers stay if a legal hold kept them from an erasure, which
-/// has removed them from the record.
+/// has removed them from the record. A recording that was released from quarantine learns its call.
 const APPLY_END: &str = "ON CONFLICT (tenant, recording_id) DO UPDATE SET
+    call_id = CASE WHEN stored_recordings.queue_set = 'unknown'
+        THEN excluded.call_id ELSE stored_recordings.call_id END,
+    call_started_at = CASE WHEN stored_recordings.queue_set = 'unknown'
+        THEN excluded.call_started_at ELSE stored_recordings.call_started_at END,
+    started_by = COALESCE(stored_recordings.started_by, excluded.started_by),
+    direction = COALESCE(stored_recordings.direction, excluded.direction),
     state = CASE WHEN stored_recordings.state = 'ready' THEN 'ready' ELSE excluded.state END,
     duration_ms = COALESCE(stored_recordings.duration_ms, excluded.duration_ms),
     caller = COALESCE(excluded.caller, stored_recordings.caller),
@@ -74,6 +81,7 @@ sql_row! {
         has_end_record: bool,
         is_held: bool,
         is_ready: bool,
+        is_quarantined: bool,
         job: Option<String>,
     }
 }
@@ -201,6 +209,7 @@ async fn delete_unwanted(
     Ok(())
 }
 
+/// Returns what is known about recordings whose records have arrived, which ends their quarantine.
 async fn read_known(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
@@ -211,10 +220,10 @@ async fn read_known(
                 (SELECT j.kind FROM recording_jobs j
                     WHERE j.recording_id BETWEEN $2 AND $2 AND j.tenant = $1 AND j.file = ''
                     ORDER BY j.recording_id LIMIT 1) AS job,
-                r.state = 'ready' AS is_ready
+                r.state = 'ready' AS is_ready, r.state = 'quarantined' AS is_quarantined
             FROM stored_recordings r WHERE r.tenant = $1 AND r.recording_id BETWEEN $2 AND $2
             ORDER BY r.recording_id) stored
-        UNION ALL SELECT * FROM (SELECT recording_id, TRUE, FALSE, FALSE, CAST(NULL AS TEXT), FALSE
+        UNION ALL SELECT * FROM (SELECT recording_id, TRUE, FALSE, FALSE, CAST(NULL AS TEXT), FALSE, FALSE
             FROM deleted_recordings WHERE tenant = $1 AND recording_id BETWEEN $2 AND $2
             ORDER BY recording_id) deleted";
     let keys = ids.into_iter().map(|id| with_key(tenant, id, [])).collect();
@@ -228,6 +237,10 @@ async fn read_known(
         },
     };
     let rows: Vec<KnownRow> = tx.fetch_each(sql, keys).await?;
+    let (quarantined, rows): (Vec<_>, Vec<_>) =
+        rows.into_iter().partition(|row| row.is_quarantined);
+    let quarantined: Vec<u64> = quarantined.iter().map(|row| row.id).collect();
+    quarantine::remove_rows(tx, tenant, &quarantined).await?;
     Ok(rows.iter().map(|row| (row.id, known(row))).collect())
 }
 
@@ -270,6 +283,11 @@ fn recording_row(tenant: TenantName<&str>, record: &RecordingRecord) -> NamedVal
         if record.caller_normal.is_empty() { &record.caller } else { &record.caller_normal };
     let last = |names: &[String]| name(names.last().map_or("", String::as_str));
     let queue_set: BTreeSet<String> = record.queues.iter().cloned().collect();
+    let queue_set = match record.call {
+        UNKNOWN_CALL => UNKNOWN_QUEUES.to_owned(),
+        _ => short_hash(&format_names(&Vec::from_iter(queue_set))),
+    };
+
     vec![
         ("tenant", tenant.into()),
         ("recording_id", columns::call_id(record.recording).into()),
@@ -291,7 +309,7 @@ fn recording_row(tenant: TenantName<&str>, record: &RecordingRecord) -> NamedVal
         ("queue", last(&record.queues)),
         ("agent", last(&record.agents)),
         ("language", name(&record.language)),
-        ("queue_set", short_hash(&format_names(&Vec::from_iter(queue_set))).into()),
+        ("queue_set", queue_set.into()),
         ("queues", format_names(&record.queues).into()),
         ("agents", format_names(&record.agents).into()),
     ]

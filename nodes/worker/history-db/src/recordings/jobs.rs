@@ -40,8 +40,9 @@ pub enum JobKind {
     DeleteChunks,
     /// Deletes a file that is no longer used, or whose assembly did not finish.
     DeleteFile,
-    /// Deletes the chunks of an unknown recording after a delay. Its record replaces the job.
-    DeleteOrphans,
+    /// Puts the chunks of an unknown recording in quarantine, and stays with them, so that they are
+    /// not taken for strays. The recording's record, its release or its deletion replaces the job.
+    Quarantine,
     /// Brings a recording's manifest or deletion marker and its rows in line with each other.
     SyncManifest,
     /// Does the same for a manifest that is missing or has earlier keys. The job's fingerprint
@@ -148,7 +149,7 @@ impl JobKind {
         Self::Assemble,
         Self::DeleteChunks,
         Self::DeleteFile,
-        Self::DeleteOrphans,
+        Self::Quarantine,
         Self::SyncManifest,
         Self::RefreshManifest,
         Self::DeleteSharedObjects,
@@ -161,7 +162,8 @@ impl JobKind {
             Self::Assemble => "assemble",
             Self::DeleteChunks => "delete_chunks",
             Self::DeleteFile => "delete_file",
-            Self::DeleteOrphans => "delete_orphans",
+            // Stored jobs and released metrics have this name.
+            Self::Quarantine => "delete_orphans",
             Self::SyncManifest => "sync_manifest",
             Self::RefreshManifest => "refresh_manifest",
             Self::DeleteSharedObjects => "delete_shared_objects",
@@ -318,8 +320,8 @@ impl Database {
         tx.commit().await
     }
 
-    /// Takes the recordings that have chunks in the store, and queues the deletion of the chunks
-    /// that no job looks after.
+    /// Takes the recordings that have chunks in the store, and queues the deletion or the quarantine
+    /// of the chunks that no job looks after.
     #[async_macros::boxed]
     pub async fn queue_stray_chunks(
         &self,
@@ -337,8 +339,7 @@ impl Database {
             let keys = recordings.iter().map(|id| with_key(tenant, *id, [])).collect();
             let stray = tx.fetch_each(sql, keys).await?;
             let job = |row: &StrayChunks| {
-                let kind =
-                    if row.is_known { JobKind::DeleteChunks } else { JobKind::DeleteOrphans };
+                let kind = if row.is_known { JobKind::DeleteChunks } else { JobKind::Quarantine };
                 NewJob::for_chunks(row.recording, kind, 0)
             };
             replace(&mut tx, tenant, stray.iter().map(job).collect()).await?;

@@ -8,13 +8,14 @@ use api_types::{
     v1::{CallRecording, RecordingLegalHold, RetainedRecording},
 };
 
-use super::scoped_holds;
+use super::{retention::periods, scoped_holds};
 use crate::{Database, Error, Transaction, statement::hex_id_list, value::DAY_MS};
 
 sql_row! {
     struct ProtectionRow {
         id: u64 as Hex = "recording_id",
         legal_hold: String as OrDefault,
+        queue_set: String,
         queues: Vec<String> as JsonText,
         ended_ms: Option<u64> as Time = "ended_at",
     }
@@ -61,7 +62,7 @@ pub(super) async fn kept(
         let mut legal_holds = own_holds(&row.legal_hold);
         legal_holds.extend(scoped.remove(&id).unwrap_or_default());
 
-        let minimum_days = policy.of_recording(&row.queues).minimum_days;
+        let minimum_days = periods(&policy, &row.queue_set, &row.queues).minimum_days;
         let ended_ms = row.ended_ms.unwrap_or(now_ms);
         let until_ms = ended_ms.saturating_add(u64::from(minimum_days) * DAY_MS);
         let retained_until_ms = if minimum_days > 0 && until_ms > now_ms { until_ms } else { 0 };

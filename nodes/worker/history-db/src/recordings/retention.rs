@@ -8,11 +8,11 @@ use api_types::{
     TenantName,
     v1::{
         ExpiredRecordings, RecordingExpiry, RecordingProgress, RetentionComparison,
-        RetentionImpact, journal_change,
+        RetentionImpact, RetentionPeriod, RetentionPolicy, journal_change,
     },
 };
 
-use super::{deletion::delete, scoped_holds};
+use super::{deletion::delete, quarantine::UNKNOWN_QUEUES, scoped_holds};
 use crate::{
     Database, Error, Transaction, Value,
     columns::{self, parse_id},
@@ -106,8 +106,8 @@ impl Database {
 
         let mut impact = RetentionImpact::default();
         for set in self.queue_sets(tenant).await? {
-            let old = before.of_recording(&set.queues);
-            let new = after.of_recording(&set.queues);
+            let old = periods(&before, &set.queue_set, &set.queues);
+            let new = periods(&after, &set.queue_set, &set.queues);
             if !new.is_shorter_than(old) {
                 continue;
             }
@@ -151,6 +151,15 @@ impl Cursor {
     }
 }
 
+/// Returns the periods of the recordings that have these values in their columns.
+pub(super) fn periods(
+    policy: &RetentionPolicy,
+    queue_set: &str,
+    queues: &[String],
+) -> RetentionPeriod {
+    if queue_set == UNKNOWN_QUEUES { policy.of_unknown_call() } else { policy.of_recording(queues) }
+}
+
 /// Has the directory write a batch of deletions to the audit log before the transaction commits.
 /// Each item is a recording's ID and its end.
 pub(super) fn record_expiry(
@@ -184,7 +193,7 @@ async fn select_expired(
     let (cursor, start) = (Cursor::parse(&rules.cursor), Cursor::default());
     let mut rows = Vec::new();
     for set in sets.iter().filter(|set| set.queue_set >= cursor.queue_set) {
-        let Some(days) = retention_days(rules, &set.queues) else { continue };
+        let Some(days) = retention_days(rules, set) else { continue };
         let before_ms = now_ms.saturating_sub(u64::from(days) * DAY_MS);
         if set.oldest_ended_ms >= before_ms || rows.len() == BATCH_ROWS {
             continue;
@@ -228,8 +237,14 @@ async fn forget_old_deletions(
 ///
 /// A queue that has been deleted counts with the default, as it did while it existed. Otherwise its
 /// deletion would shorten the retention of the calls that also passed through another queue.
-fn retention_days(rules: &RecordingExpiry, queues: &[String]) -> Option<u32> {
+fn retention_days(rules: &RecordingExpiry, set: &QueueSet) -> Option<u32> {
     let days_of = |queue| rules.days_by_queue.get(queue).copied().unwrap_or(rules.default_days);
-    let longest = queues.iter().map(days_of).max_by_key(|days| (*days == 0, *days));
+    let periods: Vec<u32> = match set.queue_set.as_str() {
+        UNKNOWN_QUEUES => {
+            rules.days_by_queue.values().copied().chain([rules.default_days]).collect()
+        }
+        _ => set.queues.iter().map(days_of).collect(),
+    };
+    let longest = periods.into_iter().max_by_key(|days| (*days == 0, *days));
     Some(longest.unwrap_or(rules.default_days)).filter(|days| *days != 0)
 }

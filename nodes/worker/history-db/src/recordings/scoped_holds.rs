@@ -23,14 +23,15 @@ const HOLDS_MAX: usize = if cfg!(test) { 5 } else { 1_000 };
 /// The condition that the hold `h` covers the recording `r`.
 ///
 /// A record that is stored after its call was erased has no phone numbers, which happens after a
-/// rewind. It may be the customer's, so it counts as covered until its manifest supplies them.
+/// rewind. It may be the customer's, so it counts as covered until its manifest supplies them. The
+/// audio of an unknown call may be that of any customer and any agent.
 const COVERS: &str = "h.tenant = r.tenant AND NOT h.is_released
     AND (h.until_at IS NULL OR r.started_at < h.until_at)
     AND (h.from_at IS NULL OR r.ended_at IS NULL OR r.ended_at > h.from_at)
-    AND (h.agent IS NULL OR EXISTS (SELECT 1 FROM recording_participants hp
+    AND (h.agent IS NULL OR r.queue_set = 'unknown' OR EXISTS (SELECT 1 FROM recording_participants hp
         WHERE hp.tenant = r.tenant AND hp.recording_id = r.recording_id
             AND hp.kind || '' = 'agent' AND hp.name = h.agent))
-    AND (h.customer IS NULL
+    AND (h.customer IS NULL OR r.queue_set = 'unknown'
         OR EXISTS (SELECT 1 FROM scoped_legal_hold_numbers hn
             WHERE hn.tenant = h.tenant AND hn.hold_id = h.hold_id
                 AND (hn.number_key = r.caller_key

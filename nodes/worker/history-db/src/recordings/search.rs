@@ -11,7 +11,7 @@ use api_types::{
     },
 };
 
-use super::durations;
+use super::{durations, quarantine::IS_QUARANTINED};
 use crate::{
     Database, Error, columns,
     statement::Statement,
@@ -102,9 +102,12 @@ impl Database {
         let period = period(&mut statement, search);
         let select = |(number, range): (usize, &IndexRange)| {
             let (sorted, source) = range.source(&statement, !others.is_empty());
+            // A recording in quarantine has no participants.
+            let hides = !search.quarantined && matches!(range, IndexRange::Recordings { .. });
+            let hidden = if hides { " AND r.state <> 'quarantined'" } else { "" };
             format!(
                 "SELECT * FROM (SELECT {sorted}.started_at, {sorted}.recording_id FROM {source}
-                    {others} AND {} ORDER BY 1 DESC, 2 DESC LIMIT {}) range{number}",
+                    {others}{hidden} AND {} ORDER BY 1 DESC, 2 DESC LIMIT {}) range{number}",
                 period.replace('@', sorted),
                 page_size + 1
             )
@@ -206,6 +209,7 @@ fn filters(
     let (rare_direction, common_direction) =
         if search.direction == "internal" { (direction, None) } else { (None, direction) };
     let filters = [
+        search.quarantined.then(|| partial("recordings_by_call", IS_QUARANTINED)),
         one_of(statement, "recordings_by_call", "call_id", call.as_slice()),
         one_of(statement, "recordings_by_caller", "caller_key", &search.callers),
         search.only_with_legal_hold.then(|| on_hold(scoped_holds)),
@@ -296,6 +300,7 @@ fn parse_state(name: &str) -> RecordingState {
     match name {
         "recording" => RecordingState::Recording,
         "processing" => RecordingState::Processing,
+        "quarantined" => RecordingState::Quarantined,
         "ready" => RecordingState::Ready,
         _ => RecordingState::Unspecified,
     }

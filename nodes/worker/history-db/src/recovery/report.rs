@@ -47,6 +47,7 @@ impl Report {
                 "changes of contacts' numbers, by removing the contacts",
             ),
             Change::ContactRemoved(_) => ("removal of a contact", "removals of contacts"),
+            Change::RecordingReleased(_) => ("release from quarantine", "releases from quarantine"),
             Change::RecordingDeleted(_)
             | Change::VoicemailDeleted(_)
             | Change::EvaluationDeleted(_) => ("deletion", "deletions"),

@@ -10,7 +10,7 @@
 use std::fmt::Write as _;
 
 use history_db::recordings::{
-    AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState,
+    AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState, UNKNOWN_CALL,
 };
 use proto::v1::{
     RecordingGap, RecordingGapCause, RecordingManifest, RecordingRecord, RecordingSpanKind,
@@ -77,7 +77,8 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
     }
 
     let mut record = input.record.clone();
-    if record.ended_at_ms == 0 {
+    // The quarantine has already waited for the end of an unknown call.
+    if record.ended_at_ms == 0 && record.call != UNKNOWN_CALL {
         // Gateways write chunks even during silence and pauses, so a call without new ones is over.
         let fingerprint = format!("{SEEN}{}", fingerprint(context, &listing, false));
         if job.state.fingerprint != fingerprint {
@@ -93,7 +94,7 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
 
     let chunks = listing.chunks(context).await?;
     if record.ended_at_ms == 0 {
-        record.ended_at_ms = estimate_end(context, &record, &chunks).await?;
+        record.ended_at_ms = estimate_end(context, record.started_at_ms, &chunks).await?;
     } else if may_be_uploading && !is_upload_complete(context, &chunks).await? {
         return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
     }
@@ -202,6 +203,10 @@ fn describe_defects(input: &AssemblyInput, chunks: &[StoredChunk], file: &Writte
         "a leg used a codec that workers cannot decode; to recover G.729 audio, run workers with \
          the g729 feature within seven days"
             .to_owned()
+    } else if input.record.call == UNKNOWN_CALL {
+        "an admin has released this audio from quarantine; its call, its pauses and the customer's \
+         consent are unknown"
+            .to_owned()
     } else if input.record.ended_at_ms == 0 {
         "the end of the call was not reported, so the recording ends with its last chunk and its \
          timeline is incomplete; check whether the export of the history has lost records"
@@ -231,7 +236,7 @@ fn fingerprint(context: &TaskContext, listing: &ChunkListing, with_keys: bool) -
 }
 
 /// Returns true if the gateway that had the call at its end has uploaded all of its chunks.
-async fn is_upload_complete(
+pub(super) async fn is_upload_complete(
     context: &TaskContext,
     chunks: &[StoredChunk],
 ) -> Result<bool, RecordingError> {
@@ -242,9 +247,9 @@ async fn is_upload_complete(
 }
 
 /// Returns the end of the last chunk, for a recording whose end has not been reported.
-async fn estimate_end(
+pub(super) async fn estimate_end(
     context: &TaskContext,
-    record: &RecordingRecord,
+    started_at_ms: u64,
     chunks: &[StoredChunk],
 ) -> Result<u64, RecordingError> {
     let mut end_ms = chunks.last().map_or(0, |chunk| chunk.name.from_ms);
@@ -254,5 +259,5 @@ async fn estimate_end(
             break;
         }
     }
-    Ok(end_ms.min(context.now_ms()).max(record.started_at_ms + 1))
+    Ok(end_ms.min(context.now_ms()).max(started_at_ms + 1))
 }

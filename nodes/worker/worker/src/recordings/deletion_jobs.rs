@@ -5,16 +5,14 @@ use object_storage::ObjectLock;
 use recording::FileName;
 
 use super::{
-    RecordingError, TaskContext, assembly_job::CHUNK_RETENTION_MS,
-    manifest_folders::ManifestFolders, manifest_sync, shared_object_deletion,
+    RecordingError, TaskContext, manifest_folders::ManifestFolders, manifest_sync,
+    shared_object_deletion,
 };
 
 /// The time after which a folder of chunks is checked again, in case a gateway is still writing.
 const RECHECK_DELAY_MS: u64 = 60_000;
 /// The fingerprint of a job that has deleted a slice key.
 const HAD_SLICES: &str = "had slices";
-/// The step in which orphaned chunks wait for their record.
-const ORPHAN_STEP_MS: u64 = 24 * 3_600_000;
 /// The delay before a locked object is tried again, if the end of its lock is unknown.
 const LOCK_RETRY_MS: u64 = 24 * 3_600_000;
 /// The longest wait for a lock whose end is known. An administrator can lift a governance lock early.
@@ -82,32 +80,6 @@ async fn require_final_in_store(context: &TaskContext, id: u64) -> Result<(), Re
     )))
 }
 
-/// Deletes the chunks of a recording that has no row. Its record may still be on its way, so the
-/// job waits first. It does so in steps, because a period without the database must not count.
-pub(super) async fn delete_orphans(
-    context: &TaskContext,
-    job: &Job,
-) -> Result<JobOutcome, RecordingError> {
-    if job.state.waited_ms < CHUNK_RETENTION_MS {
-        return Ok(wait(job, ORPHAN_STEP_MS));
-    }
-    // While retention is suspended, the database may lack recordings that a reindex will add.
-    if context.resources.database.is_retention_suspended(job.tenant.as_ref()).await? {
-        return Ok(wait(job, ORPHAN_STEP_MS));
-    }
-    let store = &context.resources.store;
-    let deletion = store.delete_chunks(context.task.tenant_number, job.recording).await?;
-    if let Some(lock) = deletion.lock {
-        return Ok(wait_for_lock(context, job, lock));
-    }
-    let chunks = deletion.count;
-    if chunks > 0 {
-        let recording = format!("{:016x}", job.recording);
-        tracing::warn!(recording, chunks, "deleted the chunks of a recording that has no record");
-    }
-    Ok(JobOutcome::Done)
-}
-
 pub(super) async fn delete_file(
     context: &TaskContext,
     job: &Job,
@@ -134,7 +106,7 @@ pub(super) async fn delete_unless_best(
 }
 
 /// Schedules the next attempt at a locked object. The job has not failed, so it raises no alert.
-fn wait_for_lock(context: &TaskContext, job: &Job, lock: ObjectLock) -> JobOutcome {
+pub(super) fn wait_for_lock(context: &TaskContext, job: &Job, lock: ObjectLock) -> JobOutcome {
     let state = JobState::locked(job.state.waited_ms);
     if job.state != state {
         let remedy = match job.kind {
@@ -158,7 +130,7 @@ fn wait_for_lock(context: &TaskContext, job: &Job, lock: ObjectLock) -> JobOutco
     JobOutcome::Again { delay_ms, state, error: None }
 }
 
-fn wait(job: &Job, delay_ms: u64) -> JobOutcome {
+pub(super) fn wait(job: &Job, delay_ms: u64) -> JobOutcome {
     let state = JobState { waited_ms: job.state.waited_ms + delay_ms, ..JobState::default() };
     JobOutcome::Again { delay_ms, state, error: None }
 }

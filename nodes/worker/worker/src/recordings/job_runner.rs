@@ -22,7 +22,7 @@ use tokio::{
 use super::{
     RecordingError, TaskContext,
     assembly_job::{self, NewFile},
-    deletion_jobs, manifest_jobs, shared_object_deletion,
+    deletion_jobs, manifest_jobs, quarantine, shared_object_deletion,
 };
 
 /// How long a `process` task starts jobs and waits for their results.
@@ -38,7 +38,7 @@ const SHORT_JOBS: &[JobKind] = &[
     JobKind::SyncManifest,
     JobKind::DeleteChunks,
     JobKind::DeleteFile,
-    JobKind::DeleteOrphans,
+    JobKind::Quarantine,
     JobKind::DeleteSharedObjects,
     JobKind::RefreshManifest,
 ];
@@ -199,9 +199,7 @@ async fn run(context: &TaskContext, job: &Job) -> Option<RunReport> {
                 deletion_jobs::delete_chunks(context, job).await.map(Into::into)
             }
             JobKind::DeleteFile => deletion_jobs::delete_file(context, job).await.map(Into::into),
-            JobKind::DeleteOrphans => {
-                deletion_jobs::delete_orphans(context, job).await.map(Into::into)
-            }
+            JobKind::Quarantine => quarantine::run(context, job).await.map(Into::into),
             JobKind::DeleteSharedObjects => {
                 shared_object_deletion::run(context).await.map(Into::into)
             }

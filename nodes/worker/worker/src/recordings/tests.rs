@@ -10,6 +10,7 @@ mod keys;
 mod legal_holds;
 mod manifests;
 mod messages;
+mod quarantine;
 mod rewinds;
 mod s3_mock;
 mod shared_objects;

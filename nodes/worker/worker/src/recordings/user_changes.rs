@@ -80,7 +80,7 @@ pub(super) async fn release_legal_hold(
 }
 
 /// Synchronises a recording if that is possible at once.
-async fn try_sync(context: &TaskContext, id: u64) -> Option<IndexChange> {
+pub(super) async fn try_sync(context: &TaskContext, id: u64) -> Option<IndexChange> {
     let synced = timeout(OPTIONAL_STEP_TIMEOUT, sync(context, id, None)).await;
     Some(synced.ok()?.ok()?.change)
 }

@@ -91,6 +91,9 @@ pub(super) fn manage_recordings(cli: &Cli, call: &str) -> anyhow::Result<()> {
     cli.expect("recording key reencrypt", json!([{ "version": 2, "state": "active" }]))?;
     cli.wait("recording status", json!([{ "tenant": "main", "pending_manifests": 0 }]))?;
     cli.expect("recording reindex", json!({ "added": 0, "removed": 0, "failed": 0 }))?;
+    ensure!(cli.run("recording quarantine list")? == json!([]), "every recording has its record");
+    cli.expect("recording quarantine release --all", json!({ "done": "released" }))?;
+    cli.expect("recording quarantine delete --date today", json!({ "done": "deleted" }))?;
     cli.run(&format!("recording get {id} --to call.ogg"))?;
     let ogg = fs::read(cli.cluster.dir().join("call.ogg"))?;
     ensure!(ogg.starts_with(b"OggS") && listed[0]["size_bytes"] == ogg.len());

@@ -70,6 +70,7 @@ impl DoctorService {
             tokio::join!(Box::pin(checking), Box::pin(self.check_cluster(&processes)));
         results.extend(of_cluster);
         results.extend(of_processes);
+        results.extend(Box::pin(self.check_data()).await);
         let documents = self.querier.shards.queries().document_store().await;
         let has_inboxes = documents.is_some_and(|it| it.of_kind_named("Inbox").next().is_some());
         results.extend(self.check_required_workers(&processes, &checks, &results, has_inboxes));

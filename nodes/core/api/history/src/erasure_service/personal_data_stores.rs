@@ -57,6 +57,8 @@ pub(super) struct Found {
     pub(super) kept_recordings: Vec<RetainedRecording>,
     /// The call ID of each call recording that the erasure deletes.
     pub(super) calls_of_deleted_recordings: Vec<u64>,
+    /// The number of recordings whose caller is unknown, and may be the person.
+    pub(super) quarantined_recordings: u64,
     /// True if the search stopped at its limit.
     pub(super) truncated: bool,
 }
@@ -356,6 +358,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
         Ok(Found {
             count: found.count + result.campaign_contacts as usize,
             kept_recordings: result.kept_recordings,
+            quarantined_recordings: result.quarantined_recordings,
             calls_of_deleted_recordings: result.calls_of_deleted_recordings,
             ..found
         })

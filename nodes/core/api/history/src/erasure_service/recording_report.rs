@@ -11,6 +11,7 @@ use super::personal_data_stores::{Found, NAMES_MAX};
 pub(super) struct RecordingReport {
     pub(super) deleted: u64,
     pub(super) kept: Vec<RetainedRecording>,
+    quarantined: u64,
 }
 
 impl RecordingReport {
@@ -20,6 +21,7 @@ impl RecordingReport {
         Self {
             deleted: calls.filter(|call| !active_calls.contains(call)).count() as u64,
             kept: found.iter().flat_map(|it| &it.kept_recordings).cloned().collect(),
+            quarantined: found.iter().map(|it| it.quarantined_recordings).sum(),
         }
     }
 
@@ -31,7 +33,22 @@ impl RecordingReport {
             found: self.deleted,
             detail: String::new(),
         });
-        [deleted, self.legal_holds(), self.minimum_retention()].into_iter().flatten().collect()
+        [deleted, self.legal_holds(), self.minimum_retention(), self.quarantine()]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    fn quarantine(&self) -> Option<StoreErasure> {
+        (self.quarantined > 0).then(|| StoreErasure {
+            store: "quarantined audio".to_owned(),
+            state: ErasureState::Incomplete.into(),
+            found: self.quarantined,
+            detail:
+                "its callers are unknown, and may include this person; delete it with `cordctl \
+                     recording quarantine delete`, or release what cannot be theirs"
+                    .to_owned(),
+        })
     }
 
     fn legal_holds(&self) -> Option<StoreErasure> {

@@ -46,6 +46,7 @@ pub(super) fn plan(
         only_with_pauses: filter.with_pauses,
         only_with_one_way_audio: filter.with_one_way_audio,
         only_with_legal_hold: filter.with_legal_hold,
+        quarantined: filter.quarantined,
         page_size: list_page_size(filter.page_size),
         after_started_at_ms: after.started_ms,
         after_id: after.contact_id,

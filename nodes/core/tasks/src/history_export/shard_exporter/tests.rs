@@ -34,7 +34,8 @@ struct World {
     is_node_down: Cell<bool>,
     /// The applied index that a quorum confirms.
     confirmed: Cell<Option<u64>>,
-    gaps: Cell<u32>,
+    losses: RefCell<Vec<DataLoss>>,
+    is_directory_down: Cell<bool>,
     rewinds: RefCell<Vec<DatabaseRewind>>,
     /// The number of committed batches that reported a gap.
     batches_after_gap: Cell<u32>,
@@ -82,8 +83,12 @@ impl ExportEnvironment for World {
         self.rewinds.borrow_mut().push(rewind);
     }
 
-    fn count_gap(&self) {
-        self.gaps.set(self.gaps.get() + 1);
+    async fn report_loss(&self, loss: DataLoss) -> Result<(), String> {
+        if self.is_directory_down.get() {
+            return Err("no quorum".into());
+        }
+        self.losses.borrow_mut().push(loss);
+        Ok(())
     }
 }
 
@@ -191,7 +196,7 @@ async fn random_faults_and_leader_changes_export_each_record_once() {
     world.fault.set(Fault::None);
     nodes[leader].exporter.expire_cursor();
     nodes[leader].lead(&world, committed).await;
-    assert_eq!((world.calls(), world.gaps.get()), (ids(1..=committed), 0));
+    assert_eq!((world.calls(), world.losses.borrow().len()), (ids(1..=committed), 0));
     let rewinds = world.rewinds.borrow();
     assert!(!rewinds.is_empty() && rewinds.iter().all(|it| it.lost.is_empty()), "{rewinds:?}");
 }
@@ -210,7 +215,7 @@ async fn leader_fetches_missing_records_and_waits_for_a_node_that_is_down() {
     assert_eq!(world.calls(), ids(1..=5));
     world.is_node_down.set(false);
     assert_eq!(node.lead(&world, 20).await.error, None);
-    assert_eq!((world.calls(), world.gaps.get()), (ids(1..=20), 0));
+    assert_eq!((world.calls(), world.losses.borrow().len()), (ids(1..=20), 0));
 }
 
 #[tokio::test(start_paused = true)]
@@ -226,7 +231,10 @@ async fn records_that_no_node_has_are_skipped_and_counted_after_a_timeout() {
         tokio::time::advance(wait).await;
     }
     node.lead(&world, 20).await;
-    assert_eq!((world.calls(), world.gaps.get()), ([ids(1..=5), ids(16..=20)].concat(), 1));
+    assert_eq!(
+        (world.calls(), world.losses.borrow().len()),
+        ([ids(1..=5), ids(16..=20)].concat(), 1)
+    );
     node.apply(21..=22, 0);
     node.lead(&world, 22).await;
     assert_eq!((world.calls().last(), world.batches_after_gap.get()), (Some(&22), 1));
@@ -237,7 +245,7 @@ async fn first_export_starts_at_the_oldest_record_and_a_full_buffer_is_reported(
     let (world, mut node) = (World::default(), Node::new(10));
     node.apply(1..=30, 0);
     node.lead(&world, 30).await;
-    assert_eq!((world.calls(), world.gaps.get()), (ids(21..=30), 0));
+    assert_eq!((world.calls(), world.losses.borrow().len()), (ids(21..=30), 0));
 
     // The node becomes the leader only during the outage.
     node.run(&world, ReplicaRole::Follower).await;
@@ -251,8 +259,20 @@ async fn first_export_starts_at_the_oldest_record_and_a_full_buffer_is_reported(
 
     world.fault.set(Fault::None);
     world.confirmed.set(Some(43));
+    world.is_directory_down.set(true);
+    node.lead(&world, 43).await;
+    assert_eq!(world.calls(), ids(21..=30), "the export does not pass an unreported loss");
+    world.is_directory_down.set(false);
     assert_eq!(node.lead(&world, 43).await.backlog.records, 0);
-    assert_eq!((world.calls(), world.gaps.get()), ([ids(21..=30), ids(34..=43)].concat(), 1));
+    assert_eq!(
+        (world.calls(), world.losses.borrow().len()),
+        ([ids(21..=30), ids(34..=43)].concat(), 1)
+    );
+    let loss = world.losses.take().remove(0);
+    assert_eq!(
+        (loss.amount, &*loss.what, loss.from_ms, loss.until_ms),
+        (3, "CDRs and events", 30, 34)
+    );
 }
 
 #[tokio::test]
@@ -273,7 +293,7 @@ async fn an_outage_beyond_the_record_limit_loses_nothing_on_a_leader_or_a_follow
         world.fault.set(Fault::None);
         world.confirmed.set(Some(100));
         node.lead(&world, 100).await;
-        assert_eq!((world.calls(), world.gaps.get()), (ids(1..=100), 0));
+        assert_eq!((world.calls(), world.losses.borrow().len()), (ids(1..=100), 0));
         node.apply(101..=101, 0);
         assert_eq!(node.store.stored(SHARD), 10);
     }
@@ -291,5 +311,27 @@ async fn records_after_a_quorum_recovery_are_exported_although_their_indexes_are
         world.confirmed.set(Some(applied));
         assert_eq!(survivor.lead(&world, applied).await.error, None);
         assert_eq!(world.calls(), [ids(1..=20), ids(1_011..=1_000 + applied)].concat());
+    }
+}
+
+#[tokio::test]
+async fn a_loss_of_records_that_were_not_all_counted_is_given_in_log_entries() {
+    // The database may fail before it has any record of the shard.
+    for exported in [0, 5] {
+        let world = World::default();
+        let mut node = Node::new(10);
+        node.apply(1..=exported, 0);
+        node.lead(&world, exported).await;
+        world.fault.set(Fault::Down);
+        node.apply(exported + 1..=8, 0);
+        node.lead(&world, 8).await;
+        node.apply(9..=40, 0);
+        node.lead(&world, 40).await;
+
+        world.fault.set(Fault::None);
+        node.lead(&world, 40).await;
+        let loss = world.losses.take().remove(0);
+        assert_eq!((loss.amount, loss.from_ms, loss.until_ms), (30 - exported, exported, 31));
+        assert!(loss.what.starts_with("Raft log entries"), "{loss:?}");
     }
 }

@@ -1,8 +1,8 @@
-//! Deletion, retention, refused consent and chunks that belong to no recording.
+//! Deletion, retention and refused consent.
 
 use super::*;
 
-fn expire(default_days: u32) -> Operation {
+pub(super) fn expire(default_days: u32) -> Operation {
     Operation::Expire(RecordingExpiry { default_days, ..RecordingExpiry::default() })
 }
 
@@ -59,29 +59,6 @@ async fn deletion_removes_the_key_at_once_and_all_objects_later() {
         tenant.wait(&worker, HOUR_MS).await;
         tenant.assert_empty().await;
         assert_eq!(tenant.ready_events().await, 1, "only the first recording was ever ready");
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn chunks_without_a_row_wait_a_week_for_their_record() {
-    on_both_engines(async |new_tenant| {
-        let mut tenant = new_tenant();
-        let (worker, late, lost) = (tenant.worker(), tenant.call(1), tenant.call(2));
-        tenant.upload(&late, &[0, 1, 2]);
-        tenant.upload(&lost, &[0, 1, 2]);
-        // A gateway was killed while it wrote a chunk.
-        fs::write(format!("{}#1", tenant.chunk_path(&lost, 0).display()), "").expect("it succeeds");
-        tenant.run(&worker, expire(0)).await;
-        tenant.wait(&worker, DAY_MS).await;
-        // The database is down for a month.
-        tenant.now_ms += 30 * DAY_MS;
-        tenant.run(&worker, expire(0)).await;
-        tenant.wait(&worker, 3 * DAY_MS).await;
-        assert_eq!(tenant.objects(), (7, 0));
-        tenant.report(late.end).await;
-        tenant.wait(&worker, 5 * DAY_MS).await;
-        tenant.assert_finished(&worker, 1).await;
     })
     .await;
 }

@@ -197,7 +197,7 @@ async fn crashed_gateways_slices_are_found_and_a_late_object_fills_the_gap() {
 }
 
 #[tokio::test]
-async fn damaged_object_and_unknown_call_are_kept_for_a_time_and_block_nothing() {
+async fn damaged_object_and_unknown_call_are_kept_and_block_nothing() {
     let engine = TestDatabase::sqlite();
     let mut tenant = Tenant::new(&engine.open(), 1);
     let (worker, group) = (tenant.worker(), tenant.group(&[0, 2, 4]));
@@ -220,7 +220,12 @@ async fn damaged_object_and_unknown_call_are_kept_for_a_time_and_block_nothing()
     tenant.expire_and_wait(&worker, 8 * DAY_MS).await;
     assert_eq!(tenant.remaining(&group), [2, 3]);
 
+    // The quarantine keeps the unknown call's slices until it is deleted.
     tenant.expire_and_wait(&worker, HOUR_MS).await;
+    assert_eq!(tenant.get(2).await.state(), RecordingState::Quarantined);
+    assert_eq!(tenant.remaining(&group), [2, 3]);
+    tenant.run(&worker, Operation::Delete(2)).await;
+    tenant.wait(&worker, HOUR_MS).await;
     assert_eq!((tenant.objects(), tenant.next_job_ms().await), ((0, 2), None));
 }
 
