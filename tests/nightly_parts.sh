@@ -6,7 +6,7 @@ ALL_PARTS=(
     advisories debug-build lints slow-unit-tests acd-tests simulator-tests rewinds
     release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14 upgrade-from-15
     reference-centre reference-centre-upgrade
-    campaign-tests history-tests recording-tests chat-load planning-load speech-accuracy other-slow-tests
+    alert-tests campaign-tests history-tests history-backlog recording-tests chat-load planning-load speech-accuracy other-slow-tests
     fuzz simulation campaign-simulation packaging kubernetes soak-1 soak-2
     wait-estimate-accuracy forecast-accuracy redaction-corpus mail-corpus recorded-digits
 )
@@ -17,11 +17,13 @@ release_folder=${CARGO_TARGET_DIR:-target}/release
 RELEASE=(--release --locked -p cordboard -p cordctl)
 
 # The nextest filters of the parts that run slow end-to-end tests. The part other-slow-tests runs the rest.
+ALERT_TESTS='test(/^(observability::critical_alerts|failover::node_dependencies)::/)'
 CAMPAIGN_TESTS='test(/^(campaigns|sms)::/)'
 HISTORY_TESTS='test(/^history::/)'
 RECORDING_TESTS='test(/^recording::/)'
 CHAT_LOAD='test(/^conversations::web_chat::load::/)'
 PLANNING_LOAD='test(/^history::planning_load::/)'
+HISTORY_BACKLOG='test(/^history::database_outage::backlog::/)'
 SPEECH_ACCURACY='test(/^ivr::speech_accuracy::/)'
 PREVIOUS_RELEASE='test(/^history::database_upgrade::previous_release_/)'
 
@@ -129,6 +131,7 @@ part_reference_centre_upgrade() {
     make reference-centre SEED=$((${SEED:-1} + 1)) CENTRE="--minutes 6 --no-faults --former $(dirname "$former")"
 }
 
+part_alert_tests() { slow_tests "binary(e2e) and $ALERT_TESTS"; }
 part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }
 part_speech_accuracy() { slow_tests "binary(e2e) and $SPEECH_ACCURACY"; }
 
@@ -145,19 +148,20 @@ part_recording_tests() {
 }
 
 part_chat_load() { optimised_tests "$CHAT_LOAD"; }
+part_history_backlog() { optimised_tests "$HISTORY_BACKLOG"; }
 part_planning_load() { optimised_tests "$PLANNING_LOAD"; }
 
 part_history_tests() {
     CORDBOARD_VERSION_14=$(earlier_release "$VERSION_14")
     export CORDBOARD_VERSION_14
-    slow_tests "binary(e2e) and $HISTORY_TESTS and not ($PLANNING_LOAD or $PREVIOUS_RELEASE)"
+    slow_tests "binary(e2e) and $HISTORY_TESTS and not ($PLANNING_LOAD or $HISTORY_BACKLOG or $PREVIOUS_RELEASE)"
 }
 
 part_other_slow_tests() {
     CORDBOARD_VERSION_13=$(earlier_release "$VERSION_13")
     CORDBOARD_VERSION_14=$(earlier_release "$VERSION_14")
     export CORDBOARD_VERSION_13 CORDBOARD_VERSION_14
-    slow_tests "binary(e2e) and not ($CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $CHAT_LOAD or $SPEECH_ACCURACY or $RECORDED_DIGITS)"
+    slow_tests "binary(e2e) and not ($ALERT_TESTS or $CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $CHAT_LOAD or $SPEECH_ACCURACY or $RECORDED_DIGITS)"
 }
 
 part_fuzz() { make fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-300}"; }

@@ -540,14 +540,16 @@ impl DevCluster {
     }
 
     /// Returns whether `pid` is a running process of this cluster. Because PIDs get reused, the
-    /// process's command line must mention this cluster's directory or SIP address.
+    /// process's command line or environment must mention this cluster's directory or SIP address.
     fn is_ours(&self, pid: i32) -> bool {
         let Ok(line) = fs::read(format!("/proc/{pid}/cmdline")) else { return false };
         let line = String::from_utf8_lossy(&line);
         let ours = self.dir.path().display().to_string();
         let sip = (0..self.options.gateways)
             .any(|k| line.contains(&format!("127.0.0.1:{}\0", self.client.sip_port + k)));
-        line.contains("cordboard") && (line.contains(&ours) || sip)
+        let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
+        let has_dir = line.contains(&ours) || String::from_utf8_lossy(&environment).contains(&ours);
+        line.contains("cordboard") && (has_dir || sip)
     }
 
     fn kill_children(&mut self) {

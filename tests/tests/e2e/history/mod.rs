@@ -1,6 +1,7 @@
 //! Tests the history database, and the reports and webhooks that come from call records.
 
 pub(crate) mod database_faults;
+mod database_outage;
 mod database_upgrade;
 mod email_reports;
 mod erasure;
