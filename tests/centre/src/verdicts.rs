@@ -8,7 +8,7 @@ mod routing;
 mod tests;
 mod timeline;
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use self::timeline::Timeline;
 use crate::ledger::Entry;
@@ -44,6 +44,8 @@ pub(crate) struct Verdict {
     /// The number of cases that were checked. A rule that has found none has failed.
     cases: usize,
     violations: Vec<String>,
+    /// The longest time that was measured for each label.
+    longest_ms: BTreeMap<String, u64>,
     /// True if the rule is about a fault that this day did not have.
     is_skipped: bool,
 }
@@ -72,6 +74,11 @@ impl Verdict {
         self.cases > 0 && self.violations.is_empty()
     }
 
+    fn measure(&mut self, label: &str, ms: u64) {
+        let longest_ms = self.longest_ms.entry(label.to_owned()).or_default();
+        *longest_ms = ms.max(*longest_ms);
+    }
+
     fn check(&mut self, is_right: bool, violation: impl FnOnce() -> String) {
         self.cases += 1;
         if !is_right {
@@ -85,6 +92,9 @@ impl fmt::Display for Verdict {
         let Self { rule, cases, violations, .. } = self;
         let word = if self.has_passed() { "passed" } else { "FAILED" };
         writeln!(formatter, "{word}  {rule} ({} of {cases})", cases - violations.len())?;
+        for (label, ms) in &self.longest_ms {
+            writeln!(formatter, "        {label}: {ms} ms")?;
+        }
         for violation in violations.iter().take(VIOLATIONS_PRINTED_MAX) {
             writeln!(formatter, "        {violation}")?;
         }

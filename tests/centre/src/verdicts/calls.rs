@@ -86,6 +86,11 @@ pub(super) fn audio_gaps_are_short(day: &Timeline<'_>, verdict: &mut Verdict) {
             };
 
             let gap_ms = gap.end.saturating_sub(gap.start);
+            if limit_ms != CHANGE_MS_MAX {
+                let fault = day.faults.iter().find(|(_, time)| time.contains(&gap.end));
+                let when = fault.map_or("without a fault".into(), |(it, _)| format!("in {it:?}"));
+                verdict.measure(&format!("longest gap {when}"), gap_ms);
+            }
             verdict.check(gap_ms <= limit_ms || gap_ms - day.stalled_ms(&gap) <= limit_ms, || {
                 let when = day.when(gap.start);
                 format!("{} heard nothing for {gap_ms} ms {when}, after {sound:?}", call.who)

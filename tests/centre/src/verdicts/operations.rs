@@ -49,6 +49,7 @@ pub(super) fn routing_survives_a_hung_disk(day: &Timeline<'_>, verdict: &mut Ver
         let later_calls = day.calls.iter().filter(|call| call.time.start >= time.start + 500);
         let first_ms = later_calls.filter_map(Leg::greeting).map(|(_, since_ms)| since_ms).min();
         let delay_ms = first_ms.map(|first_ms| first_ms - time.start);
+        delay_ms.inspect(|ms| verdict.measure("until the first new call was routed", *ms));
         verdict.check(delay_ms.is_some_and(|delay_ms| delay_ms <= REROUTE_MS_MAX), || {
             delay_ms.map_or("no call was routed again".to_owned(), |delay_ms| {
                 format!("the first new call was routed {delay_ms} ms after the disk hung")
@@ -68,11 +69,12 @@ pub(super) fn refusals_raise_an_alert(day: &Timeline<'_>, verdict: &mut Verdict)
             continue;
         };
 
-        let is_paged = day.entries.iter().any(|entry| {
+        let page = day.entries.iter().find(|entry| {
             matches!(&entry.event, Event::Alert { severity, .. } if severity == "critical")
                 && (time.start..=first_ms + ALERT_MS_MAX).contains(&entry.at_ms)
         });
-        verdict.check(is_paged, || {
+        page.inspect(|it| verdict.measure("until the alert", it.at_ms.saturating_sub(first_ms)));
+        verdict.check(page.is_some(), || {
             let when = day.when(first_ms);
             format!(
                 "{} callers were turned away, the first {when}, without a critical alert",
