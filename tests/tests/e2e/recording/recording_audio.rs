@@ -113,7 +113,7 @@ fn calls_that_share_objects_survive_a_crash_and_the_erasure_of_one() -> anyhow::
     let folders = || -> Vec<_> {
         let entries = |folder| fs::read_dir(folder).into_iter().flatten().flatten();
         let folders = entries(chunks.clone()).flat_map(|tenant| entries(tenant.path()));
-        folders.map(|folder| folder.file_name()).collect()
+        folders.filter(|it| it.path().is_dir()).map(|folder| folder.file_name()).collect()
     };
     wait_for("a shared object", || folders().iter().any(|name| name == "shared").then_some(()))?;
     let parties = [(&mut it.customer, call.as_str()), (&mut it.anna, anna_call.as_str())];
