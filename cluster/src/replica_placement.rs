@@ -62,6 +62,8 @@ pub struct ObservedNode {
     pub slow: bool,
     /// True if a majority of the nodes agree that this node's system clock is wrong.
     pub has_wrong_clock: bool,
+    /// True if the node is out of file descriptors, so that gateways cannot connect to it.
+    pub lacks_file_descriptors: bool,
     /// The shards of which the node stores a replica, whether or not it is a member of their Raft
     /// groups.
     pub replicas: BTreeSet<u32>,

@@ -17,6 +17,7 @@ mod channel_pool;
 pub mod dev_cert_registry;
 mod grpc_authorization;
 mod grpc_listener;
+mod host_lookup;
 mod host_names;
 pub mod phone_credentials;
 mod tls_client;

@@ -3,7 +3,7 @@
 
 use std::io;
 
-use hyper_util::rt::TokioIo;
+use hyper_util::{client::legacy::connect::HttpConnector, rt::TokioIo};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsConnector, rustls::pki_types::ServerName};
 use tonic::transport::{Channel, Endpoint, Uri};
@@ -11,6 +11,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use crate::{
     certificate_files::ClusterTls,
     certificate_identity::{AccessRole, CertificateIdentity},
+    host_lookup::{HostResolver, resolve},
 };
 
 /// The identity that the server must prove with its certificate.
@@ -65,7 +66,7 @@ impl ClusterTls {
         peer: ExpectedServerIdentity,
     ) -> Result<Channel, tonic::transport::Error> {
         if !self.is_enabled() {
-            return endpoint.connect().await;
+            return endpoint.connect_with_connector(plaintext_connector()).await;
         }
         let tls = self.clone();
         let connector =
@@ -77,13 +78,20 @@ impl ClusterTls {
     #[must_use]
     pub fn connect_lazily(&self, endpoint: &Endpoint, peer: ExpectedServerIdentity) -> Channel {
         if !self.is_enabled() {
-            return endpoint.connect_lazy();
+            return endpoint.connect_with_connector_lazy(plaintext_connector());
         }
         let tls = self.clone();
         let connector =
             tower::service_fn(move |uri: Uri| connect_tls(tls.clone(), peer.clone(), uri));
         endpoint.connect_with_connector_lazy(connector)
     }
+}
+
+fn plaintext_connector() -> HttpConnector<HostResolver> {
+    let mut connector = HttpConnector::new_with_resolver(HostResolver);
+    connector.enforce_http(false);
+    connector.set_nodelay(true);
+    connector
 }
 
 async fn connect_tls(
@@ -99,7 +107,7 @@ async fn connect_tls(
         .ok_or_else(|| io::Error::other("the endpoint has no port; use HOST:PORT"))?;
     let loaded =
         tls.loaded().ok_or_else(|| io::Error::other("no cluster certificates are configured"))?;
-    let stream = TcpStream::connect((host, port)).await?;
+    let stream = TcpStream::connect(resolve(host, port).await?.as_slice()).await?;
     stream.set_nodelay(true)?;
     let connector = TlsConnector::from(std::sync::Arc::clone(&loaded.client));
     connector.connect(peer.server_name()?, stream).await.map(TokioIo::new)

@@ -34,6 +34,8 @@ const BATCH_BYTES_SOFT: usize = 1 << 20;
 const BACKOFF_FIRST: Duration = Duration::from_millis(20);
 /// Maximum delay between attempts to reconnect to a peer.
 const BACKOFF_MAX: Duration = Duration::from_millis(250);
+/// The number of consecutive failed connection attempts after which the reason is logged once.
+const FAILURES_BEFORE_WARNING: u64 = 20;
 
 /// This node's identity and the addresses of its peers.
 #[derive(Debug, Clone)]
@@ -158,6 +160,8 @@ pub struct PeerClientCounters {
     pub snapshot_bytes: AtomicU64,
     /// Connections opened, excluding those for snapshots.
     pub connects: AtomicU64,
+    /// Connections that could not be opened or broke, excluding those for snapshots.
+    pub connection_failures: AtomicU64,
 }
 
 impl PeerClient {
@@ -328,20 +332,29 @@ struct PeerSender {
 impl PeerSender {
     async fn run(mut self) {
         let mut backoff = BACKOFF_FIRST;
+        let mut failures = 0;
         loop {
             let Some(endpoint) = self.addresses.current() else { return };
             match connect(endpoint, &self.tls, self.to).await {
                 Ok(channel) => {
                     self.counters.connects.fetch_add(1, Relaxed);
                     backoff = BACKOFF_FIRST;
+                    failures = 0;
                     if self.exchange(channel).await {
                         return;
                     }
+                }
+                Err(error) if failures == FAILURES_BEFORE_WARNING => {
+                    let address = endpoint.uri();
+                    tracing::warn!(to = self.to, %address, %error, "cannot connect to the peer node; still trying");
                 }
                 Err(error) => {
                     tracing::debug!(to = self.to, %error, "cannot connect to the peer node")
                 }
             }
+
+            failures += 1;
+            self.counters.connection_failures.fetch_add(1, Relaxed);
             self.addresses.try_next();
             (self.on_event)(PeerTransportEvent::Unreachable(self.to));
             sleep(backoff).await;

@@ -1,5 +1,5 @@
-//! Plans leadership transfers, which move leaders off nodes that are draining or have a slow disk or
-//! a wrong clock, and balance them across the rest.
+//! Plans leadership transfers, which move leaders off nodes that are draining or impaired, and
+//! balance them across the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ pub(super) fn plan_transfers(
 }
 
 /// Chooses the next leader of a shard from `voters`. The node must be up and caught up with the
-/// current leader, and nodes with a slow disk or a wrong clock are chosen last.
+/// current leader, and impaired nodes are chosen last.
 pub(super) fn best_successor(
     state: &ObservedClusterState,
     shard: &ObservedShard,
@@ -77,5 +77,9 @@ fn may_lead(state: &ObservedClusterState, node: u64) -> bool {
 }
 
 fn is_impaired(state: &ObservedClusterState, node: u64) -> bool {
-    state.is_slow(node) || state.nodes.get(&node).is_some_and(|node| node.has_wrong_clock)
+    state.is_slow(node)
+        || state
+            .nodes
+            .get(&node)
+            .is_some_and(|node| node.has_wrong_clock || node.lacks_file_descriptors)
 }

@@ -6,6 +6,10 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use nix::{
+    errno::Errno,
+    sys::resource::{Resource, getrlimit},
+};
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, EncodeMetric},
@@ -63,9 +67,7 @@ impl Collector for ProcessMetrics {
                 &ConstGauge::new(resident),
             )?;
         }
-        if let Ok(files) = fs::read_dir("/proc/self/fd") {
-            // Exclude the file descriptor that is used to list `/proc/self/fd`.
-            let open = i64::try_from(files.count()).unwrap_or(i64::MAX) - 1;
+        if let Some(open) = open_files() {
             encode_metric(
                 "process_open_fds",
                 "Number of open file descriptors.",
@@ -73,9 +75,7 @@ impl Collector for ProcessMetrics {
                 &ConstGauge::new(open),
             )?;
         }
-        if let Some(max_files) =
-            fs::read_to_string("/proc/self/limits").ok().as_deref().and_then(files_max)
-        {
+        if let Some(max_files) = files_max() {
             encode_metric(
                 "process_max_fds",
                 "Maximum number of open file descriptors.",
@@ -105,9 +105,18 @@ fn resident_bytes(status: &str) -> Option<i64> {
     line.split_ascii_whitespace().next()?.parse::<i64>().ok()?.checked_mul(1_024)
 }
 
-fn files_max(limits: &str) -> Option<i64> {
-    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"))?;
-    line.split_ascii_whitespace().next()?.parse().ok()
+fn open_files() -> Option<i64> {
+    match fs::read_dir("/proc/self/fd") {
+        // Exclude the file descriptor that is used for the listing.
+        Ok(files) => Some(i64::try_from(files.count()).ok()? - 1),
+        // The metric must not vanish just when every descriptor is in use.
+        Err(error) if error.raw_os_error() == Some(Errno::EMFILE as i32) => files_max(),
+        Err(_) => None,
+    }
+}
+
+fn files_max() -> Option<i64> {
+    getrlimit(Resource::RLIMIT_NOFILE).ok()?.0.try_into().ok()
 }
 
 #[cfg(test)]

@@ -180,7 +180,7 @@ impl LocalReplicaQueries {
     }
 
     /// Reads the state of the shard's actor on this node, which may be stale.
-    pub(crate) async fn read_local<T: Send + 'static>(
+    pub async fn read_local<T: Send + 'static>(
         &self,
         shard: u32,
         read: impl FnOnce(&ShardCore) -> T + Send + 'static,
@@ -456,6 +456,7 @@ impl LocalReplicaQueries {
             flush_us: vitals.mean_flush_us(),
             disk_stalled_ms: vitals.disk_stall().map_or(0, |stall| stall.as_millis() as u64),
             clock: Some(vitals.clock()),
+            lacks_file_descriptors: vitals.lacks_file_descriptors(),
             seal: *disk_id,
             rules_max: acd::LATEST_VERSION,
             life: *boot_count,

@@ -1,13 +1,13 @@
-//! What a node knows about its own machine: whether its disk responds, and whether its clock is right.
+//! What a node knows about its own machine: the state of its disk, its clock and its file descriptors.
 //!
 //! Reading these needs neither the disk nor a shard actor, which may both be stuck.
 
 use std::{
     sync::{
-        Arc, OnceLock,
+        Arc, Mutex, OnceLock, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use cluster::LogWriterCounters;
@@ -17,6 +17,10 @@ use crate::monotonic_clock::{TOLERANCE_US, difference_us, now_us, system_us};
 
 /// A flush of the Raft log that takes this long shows a stalled disk. A Raft leader then yields.
 pub(crate) const DISK_STALL: Duration = Duration::from_secs(2);
+/// How long a lack of file descriptors is remembered, because at the limit one is free now and then.
+const FILE_SHORTAGE_HOLD: Duration = Duration::from_secs(60);
+/// `ENFILE` and `EMFILE`, for which the standard library has no error kind.
+const OUT_OF_FILES: [Option<i32>; 2] = [Some(23), Some(24)];
 
 /// The state of a node's disk and clock. Clones share it.
 #[derive(Debug, Clone, Default)]
@@ -29,6 +33,7 @@ struct Vitals {
     is_clock_checked: AtomicBool,
     is_clock_confirmed: AtomicBool,
     is_clock_wrong: AtomicBool,
+    out_of_files_at: Mutex<Option<Instant>>,
 }
 
 impl NodeVitals {
@@ -67,6 +72,16 @@ impl NodeVitals {
         self.0.is_clock_confirmed.store(is_confirmed, Relaxed);
         self.0.is_clock_wrong.store(is_wrong, Relaxed);
         self.0.is_clock_checked.store(true, Relaxed);
+    }
+
+    /// Tries to open a file, and returns whether that has recently failed for lack of a descriptor.
+    pub(crate) fn lacks_file_descriptors(&self) -> bool {
+        let opened = std::fs::File::open("/dev/null");
+        let mut failed_at = self.0.out_of_files_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if opened.is_err_and(|error| OUT_OF_FILES.contains(&error.raw_os_error())) {
+            *failed_at = Some(Instant::now());
+        }
+        failed_at.is_some_and(|at| at.elapsed() < FILE_SHORTAGE_HOLD)
     }
 
     /// Reads the node's clocks.

@@ -253,7 +253,7 @@ fn gateway_fault(gateway: &GatewayInfo) -> Option<String> {
     Some(format!("gateway {} {fault}", gateway.id))
 }
 
-/// Describes each stalled disk and each wrong clock.
+/// Describes each stalled disk, lack of file descriptors and wrong clock.
 fn machine_faults(nodes: &[(u64, Option<NodeDescription>)]) -> Vec<String> {
     let mut faults = Vec::new();
     for (id, node) in nodes.iter().filter_map(|(number, it)| Some((node_id(*number), it.as_ref()?)))
@@ -261,6 +261,9 @@ fn machine_faults(nodes: &[(u64, Option<NodeDescription>)]) -> Vec<String> {
         if node.disk_stalled_ms > 0 {
             let stall = duration_text(node.disk_stalled_ms);
             faults.push(format!("the disk of {id} has not finished a write for {stall}"));
+        }
+        if node.lacks_file_descriptors {
+            faults.push(format!("{id} has run out of file descriptors"));
         }
 
         let error_ms = clock_error_ms(node);

@@ -49,6 +49,7 @@ pub struct ClusterMetrics {
     snapshots_received: Counter,
     snapshots_refused: Counter,
     peer_connects: Counter,
+    peer_connection_failures: Counter,
     peer_batches_refused: Counter,
     handshakes: Counter,
     unauthenticated: Counter,
@@ -138,6 +139,11 @@ impl ClusterMetrics {
             "Connections opened to other nodes, excluding snapshot transfers. This counter increases while a node is \
              down or the network is unstable",
             &self.peer_connects,
+        );
+        counter(
+            "peer_connection_failures",
+            "Raft connections to other nodes that could not be opened or broke",
+            &self.peer_connection_failures,
         );
         counter(
             "peer_batches_refused",
@@ -247,6 +253,7 @@ impl TransportCounters {
             (&metrics.snapshots_abandoned, &sent.snapshots_abandoned),
             (&metrics.snapshots_sent_bytes, &sent.snapshot_bytes),
             (&metrics.peer_connects, &sent.connects),
+            (&metrics.peer_connection_failures, &sent.connection_failures),
             (&metrics.snapshots_received, &received.snapshots),
             (&metrics.snapshots_refused, &received.snapshots_failed),
             (&metrics.peer_batches_refused, &received.refused),

@@ -100,6 +100,8 @@ impl PlacementScheduler {
                         has_wrong_clock: description
                             .and_then(|description| description.clock)
                             .is_some_and(|clock| clock.is_wrong),
+                        lacks_file_descriptors: description
+                            .is_some_and(|it| it.lacks_file_descriptors),
                         replicas: description
                             .map(|description| {
                                 description.replicas.iter().map(|replica| replica.shard).collect()
