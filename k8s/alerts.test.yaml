@@ -819,3 +819,13 @@ tests:
         eval_time: 40m
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "The directory has grown to 300MiB", runbook_url: "docs/alerts.md#cordboarddirectorylarge" } }
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_node_sms_spooled{tenant_name="main",instance="a"}', values: '0+600x30' }
+      - { series: 'cordboard_node_sms_spooled{tenant_name="acme",instance="a"}', values: '0+0x30' }
+    alert_rule_test:
+      - { alertname: CordboardSmsWaiting, eval_time: 5m }
+      - alertname: CordboardSmsWaiting
+        eval_time: 20m
+        exp_alerts:
+          - { exp_labels: { tenant_name: main, severity: warning }, exp_annotations: { summary: "Inbound SMS of tenant main wait in the spool, which has room for 2h 26m 40s", runbook_url: "docs/alerts.md#cordboardsmswaiting" } }

@@ -104,3 +104,20 @@ pub fn metric(process: SocketAddr, name: &str) -> anyhow::Result<f64> {
     });
     Ok(values.sum())
 }
+
+/// Opens the WebSocket on which a browser tab with this session cookie receives live updates.
+pub fn open_live_socket(desk: SocketAddr, cookie: &str) -> anyhow::Result<TcpStream> {
+    let mut socket = TcpStream::connect(desk)?;
+    socket.set_read_timeout(Some(DEFAULT_TIMEOUT))?;
+    write!(
+        socket,
+        "GET /live?v=2 HTTP/1.1\r\nHost: {desk}\r\nOrigin: http://{desk}\r\nCookie: {cookie}\r\n\
+         Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
+         Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+    )?;
+
+    let mut status = String::new();
+    BufReader::new(&socket).read_line(&mut status)?;
+    ensure!(status.contains(" 101 "), "the desk did not open the WebSocket: {status}");
+    Ok(socket)
+}

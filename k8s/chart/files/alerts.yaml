@@ -196,6 +196,17 @@ groups:
         annotations:
           summary: "Scheduled reports could not be e-mailed to {{ $value }} recipients: run cordctl report list for the reason"
           runbook_url: docs/alerts.md#cordboardreportsunsent
+      - alert: CordboardSmsWaiting
+        # The value is the time until the spool has 100,000 entries. A slower rate counts as one a minute.
+        expr: |
+          min by (cordboard_cluster, tenant_name) (
+            (100000 - (cordboard_node_sms_spooled > 0)) / clamp_min(deriv(cordboard_node_sms_spooled[10m]), 1 / 60)
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Inbound SMS of tenant {{ $labels.tenant_name }} wait in the spool, which has room for {{ $value | humanizeDuration }}"
+          runbook_url: docs/alerts.md#cordboardsmswaiting
       - alert: CordboardWebhookDelayed
         expr: max by (cordboard_cluster, tenant_name, webhook) (cordboard_node_webhook_delay_seconds) > 600
         for: 5m

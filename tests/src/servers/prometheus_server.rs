@@ -3,6 +3,7 @@
 use std::{
     fs,
     net::SocketAddr,
+    path::Path,
     process::{Child, Command, Stdio},
     time::Duration,
 };
@@ -10,7 +11,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
 
-use crate::{http_client, processes::dev_cluster::DevCluster};
+use crate::{http_client, port_reservation::ReservedPortRange, processes::dev_cluster::DevCluster};
 
 /// The value of every target's `cordboard_cluster` label.
 pub const CLUSTER_LABEL: &str = "test";
@@ -35,24 +36,38 @@ impl PrometheusServer {
         rules: &str,
         extra_targets: &[SocketAddr],
     ) -> anyhow::Result<Self> {
-        let mut targets: Vec<SocketAddr> =
-            cluster.processes()?.iter().map(|row| row.http).collect();
-        targets.extend([cluster.http_address("w1")?, cluster.http_address("d1")?]);
-        targets.extend(extra_targets);
+        let targets = [Self::targets_of(cluster)?.as_slice(), extra_targets].concat();
+        Self::scrape(cluster.dir(), &cluster.ports, &targets, "1s", rules)
+    }
 
+    /// Returns the metrics addresses of the nodes, the gateways, the worker and the desk.
+    pub fn targets_of(cluster: &mut DevCluster) -> anyhow::Result<Vec<SocketAddr>> {
+        let mut targets: Vec<_> = cluster.processes()?.iter().map(|row| row.http).collect();
+        targets.extend([cluster.http_address("w1")?, cluster.http_address("d1")?]);
+        Ok(targets)
+    }
+
+    /// Starts Prometheus for any targets, with its data in `dir` and an interval such as `15s`.
+    pub fn scrape(
+        dir: &Path,
+        ports: &ReservedPortRange,
+        targets: &[SocketAddr],
+        interval: &str,
+        rules: &str,
+    ) -> anyhow::Result<Self> {
         let group = json!({ "targets": targets, "labels": { "cordboard_cluster": CLUSTER_LABEL } });
         let config = json!({
-            "global": { "scrape_interval": "1s", "scrape_timeout": "1s" },
+            "global": { "scrape_interval": interval },
             "rule_files": ["rules.yaml"],
             "scrape_configs": [{ "job_name": "cordboard", "static_configs": [group] }],
         });
-        let folder = cluster.dir().join("prometheus");
+        let folder = dir.join("prometheus");
         fs::create_dir(&folder)?;
         fs::write(folder.join("rules.yaml"), rules)?;
         // The Prometheus configuration is written as JSON, which is also valid YAML.
         fs::write(folder.join("config.yaml"), config.to_string())?;
 
-        let address = SocketAddr::from(([127, 0, 0, 1], cluster.ports.next_port()?));
+        let address = SocketAddr::from(([127, 0, 0, 1], ports.next_port()?));
         let log = fs::File::create(folder.join("log"))?;
         let child = Command::new("prometheus")
             .arg(format!("--config.file={}", folder.join("config.yaml").display()))

@@ -28,6 +28,13 @@ impl LegReconciler {
             WorkerThreadRoute::Call(call) => self.legs.get(&MediaLegId { call, leg: CALLER_LEG }),
             WorkerThreadRoute::Unroutable => None,
         };
+
+        // The SIP endpoint has reached one of its own limits, so the call never got a leg.
+        let is_at_limit = status == 503 && leg.is_none() && inbound.refusal_reason.is_none();
+        if is_at_limit && self.view.trunk_of(inbound.flow.remote.ip()).is_some() {
+            self.config.metrics.calls_refused.inc();
+        }
+
         if leg.is_none_or(|leg| leg.acceptance == LegAcceptanceStatus::Unknown) {
             let refused = RefusedInvite {
                 source: inbound.flow.remote.ip(),

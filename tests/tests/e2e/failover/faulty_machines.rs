@@ -35,7 +35,7 @@ impl Installation {
         };
         let ports = Arc::new(ReservedPortRange::reserve()?);
         let mut calls = CallFixture::start_with_options(ports, options)?;
-        let rules = RULES.replace("interval: 15s", "interval: 1s");
+        let rules = RULES.replace("interval: 15s", "interval: 1s").replace("for: 45s", "for: 0s");
         let rules = rules.replace("for: 1m", "for: 0s").replace("for: 30s", "for: 0s");
         let prometheus = PrometheusServer::start(&mut calls.cluster, &rules)?;
         Ok(Self { machines, prometheus, calls })

@@ -2,6 +2,7 @@
 
 mod blocked_log;
 mod call_tracing;
+mod critical_alerts;
 mod dependency_health;
 mod grafana_dashboards;
 mod metrics_and_health;

@@ -3,7 +3,6 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Write as _},
     net::{SocketAddr, TcpStream},
     sync::Arc,
     time::Duration,
@@ -14,7 +13,7 @@ use serde_json::json;
 use tempfile::NamedTempFile;
 use tests::{
     audio::test_tones::{self, G711Law},
-    condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
+    condition_polling::{hold_for, wait_for},
     fixtures::{
         call_fixture::{CallFixture, CallParticipant},
         campaign_fixture::contact_number,
@@ -263,22 +262,7 @@ impl ContactCentre {
         let login = json!({ "name": "boris", "password": "boris-secret" }).to_string();
         let (head, body) = http_client::post(self.desk, "/api/Desk/LogIn", "", &login)?;
         let cookie = head.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
-        let cookie = cookie.context(body)?;
-
-        let desk = self.desk;
-        let mut socket = TcpStream::connect(desk)?;
-        socket.set_read_timeout(Some(DEFAULT_TIMEOUT))?;
-        write!(
-            socket,
-            "GET /live?v=2 HTTP/1.1\r\nHost: {desk}\r\nOrigin: http://{desk}\r\nCookie: {cookie}\r\n\
-             Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
-             Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
-        )?;
-
-        let mut status = String::new();
-        BufReader::new(&socket).read_line(&mut status)?;
-        ensure!(status.contains(" 101 "), "the desk did not open the WebSocket: {status}");
-        Ok(socket)
+        http_client::open_live_socket(self.desk, cookie.context(body)?)
     }
 
     /// Requests a path that the REST API does not have.
