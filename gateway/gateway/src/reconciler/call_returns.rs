@@ -51,6 +51,18 @@ impl LegReconciler {
         }
     }
 
+    /// Returns a call for whose leg this gateway has no RTP port. If the call is still here at the
+    /// deadline, the leg gets one more attempt.
+    pub(super) fn return_without_port(&mut self, now_ms: u64, id: LegId) {
+        let key = sip_events::key(id);
+        let Some(leg) = self.legs.get(&key) else { return };
+        // Any other leg has its deadline already.
+        if leg.is_agent_phone {
+            self.returns.deadlines.push_back((now_ms + RETURN_AFTER_MS, key, leg.generation));
+        }
+        self.request_return(id, leg.owner_epoch);
+    }
+
     /// Asks the shard to return each call with a party that has not been reached in time.
     pub(super) fn return_unreached_calls(&mut self, now_ms: u64) {
         while let Some(&(until_ms, key, generation)) = self.returns.deadlines.front()
@@ -61,6 +73,11 @@ impl LegReconciler {
             let Some(leg) = leg.filter(|leg| leg.is_active() && !leg.reached) else { continue };
 
             let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
+            if leg.port.is_none() {
+                self.anchor_media(now_ms, key, id, false);
+                self.reconcile(now_ms, key);
+                continue;
+            }
             tracing::warn!(
                 call = format!("{:016x}", key.call),
                 leg = key.leg,
@@ -68,8 +85,12 @@ impl LegReconciler {
                 "a party of a call from a draining gateway has not accepted this gateway's re-INVITE; \
                  returning the call"
             );
-            let request = ReturnCall { call: key.call, leg: key.leg, tenure: leg.owner_epoch };
-            self.submit(id.tenant, Kind::ReturnCall(request), CommandUrgency::Urgent, None);
+            self.request_return(id, leg.owner_epoch);
         }
+    }
+
+    fn request_return(&mut self, id: LegId, owner_epoch: u32) {
+        let request = ReturnCall { call: id.call, leg: id.leg, tenure: owner_epoch };
+        self.submit(id.tenant, Kind::ReturnCall(request), CommandUrgency::Urgent, None);
     }
 }

@@ -406,7 +406,7 @@ impl LegReconciler {
                 Some(LocalMedia { address: self.config.rtp_ip, port, crypto })
             }
             Err(error) => {
-                tracing::warn!(%error, "ending a call leg: cannot open an RTP port");
+                tracing::warn!(%error, "cannot open an RTP port for a call leg");
                 self.config.metrics.media_ports_missing.inc();
                 None
             }

@@ -194,7 +194,7 @@ impl LegReconciler {
                 if takeover.may_return {
                     self.return_unless_reached(now_ms, id);
                 }
-                self.anchor_media(now_ms, key, id);
+                self.anchor_media(now_ms, key, id, takeover.may_return);
                 self.set_phone_routes(now_ms, id, routes);
                 self.reachability_deadlines.push_back((now_ms + UNREACHABLE_AFTER_MS, key));
             }
@@ -276,7 +276,13 @@ impl LegReconciler {
     /// Redirects the RTP of a leg to this gateway after a failover, by sending a re-INVITE. Audio
     /// towards the remote party starts immediately, because its address is known from the saved SIP
     /// dialog state.
-    fn anchor_media(&mut self, now_ms: u64, key: MediaLegId, id: LegId) {
+    pub(super) fn anchor_media(
+        &mut self,
+        now_ms: u64,
+        key: MediaLegId,
+        id: LegId,
+        may_return: bool,
+    ) {
         if let Some(leg) = self.legs.get_mut(&key) {
             leg.answered = true;
             if matches!(leg.desired, Some(DesiredLegState::Gone { .. })) {
@@ -284,6 +290,9 @@ impl LegReconciler {
             }
         }
         let Some(media) = self.open_rtp_port(key) else {
+            if may_return {
+                return self.return_without_port(now_ms, id);
+            }
             return self.end_leg(now_ms, key, v1::EndCause::Media, 503, "");
         };
         if let Some(media) = self.endpoint.remote_media(id).cloned() {

@@ -327,7 +327,10 @@ impl Endpoint {
         let same = contacts
             .iter()
             .find(|(contact, _)| is_same_contact(&dialog.target, contact.as_bytes()));
-        let only = contacts.first().filter(|_| contacts.len() == 1 && !is_embedded(&dialog.target));
+        // A phone that registers at several gateways has one contact with several paths (RFC 5626).
+        let only = contacts.first().filter(|(first, _)| {
+            contacts.iter().all(|(contact, _)| contact == first) && !is_embedded(&dialog.target)
+        });
         let Some((contact, path)) = same.or(only) else { return };
         // This INVITE is never sent. It is built only to compute the route to the contact, so its
         // media is a placeholder.

@@ -48,6 +48,28 @@ fn reinvite_follows_new_registration_immediately() {
 }
 
 #[test]
+fn other_contact_is_used_only_if_the_agent_has_one_phone() {
+    let registered = "sip:491234@192.0.2.77:40000";
+    for (second, is_used) in [(registered, true), ("sip:491234@198.51.100.3:5060", false)] {
+        let (leg, _, mut harness) = adopt_established(false);
+        harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
+        harness.drain();
+        harness.expect_sent("INVITE ");
+
+        let contacts = [
+            contact_with_path(registered, "<sip:192.0.2.8;lr>"),
+            contact_with_path(second, "<sip:192.0.2.9;lr>"),
+        ];
+        harness.endpoint.offer_contacts(harness.now, leg, &contacts);
+        harness.drain();
+        if is_used {
+            assert_eq!(harness.expect_sent_with_flow("INVITE ").0, udp("192.0.2.8:5060"));
+        }
+        harness.expect_nothing_sent();
+    }
+}
+
+#[test]
 fn unreachable_phone_is_retried_for_25_seconds() {
     let (leg, _, mut harness) = adopt_established(false);
     harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();

@@ -34,6 +34,32 @@ fn gateway_without_rtp_ports_keeps_some_for_an_emergency() -> anyhow::Result<()>
 }
 
 #[test]
+fn drain_keeps_the_calls_for_which_the_other_gateway_has_no_ports() -> anyhow::Result<()> {
+    let mut it = Installation::start()?;
+    let (call, agent_call) = it.calls.connect_to_anna()?;
+    // With their agent and the first call, these callers need 27 ports, and each gateway has 20.
+    let phone = &it.calls.boris.phone;
+    let dial = |index: u16| phone.call(it.calls.cluster.sip(1 + index % 2), "5002", "1234");
+    let calls: Vec<_> = (0..24).map(dial).collect();
+    for call in &calls {
+        phone.wait(call, "the call is answered", |call| call.state == TestCallState::Up)?;
+    }
+
+    it.gateways[0].signal(Signal::SIGTERM)?;
+    wait_for("g2 runs out of ports", || {
+        let missing = it.calls.cluster.metric("g2", "cordboard_gateway_media_ports_missing_total");
+        (missing.ok()? > 0.0).then_some(())
+    })?;
+    let phone = &it.calls.boris.phone;
+    hold_for("no call is hung up", Duration::from_secs(4), || {
+        phone.calls().iter().all(|call| call.state == TestCallState::Up)
+    })?;
+    it.calls.customer.rtp.clear();
+    it.calls.anna.rtp.clear();
+    it.calls.check_two_way_audio(&call, &it.calls.anna, &agent_call)
+}
+
+#[test]
 fn gateway_without_file_descriptors_stays_alive_and_takes_an_emergency_call() -> anyhow::Result<()>
 {
     let mut it = Installation::start()?;
