@@ -62,7 +62,7 @@ function follow(message, isReceived) {
   } else if (id && id === callId && line.startsWith('ACK ') && !isConnected) {
     isConnected = true;
     report('connected');
-  } else if (id && id === callId && /^(BYE|CANCEL) /.test(line)) {
+  } else if (id && id === callId && /^(BYE|CANCEL|SIP\/2\.0 481) /.test(line)) {
     callId = '';
     report('ended');
   }
