@@ -19,6 +19,15 @@ struct TokenBucketLimit {
     refill_ms: u64,
 }
 
+impl TokenBucketLimit {
+    /// Returns how long a bucket needs to fill. A debt that no failures could have caused dates from a
+    /// clock that was ahead, and does not count.
+    fn debt_ms(self, full_at_ms: Option<&u64>, now_ms: u64) -> u64 {
+        let debt_ms = full_at_ms.map_or(0, |full_at_ms| full_at_ms.saturating_sub(now_ms));
+        if debt_ms > 2 * self.burst * self.refill_ms { 0 } else { debt_ms }
+    }
+}
+
 /// The limit on failed logins for one user from one IP address.
 const USER_AND_ADDRESS_LIMIT: TokenBucketLimit = TokenBucketLimit { burst: 10, refill_ms: 30_000 };
 /// The limit on failed logins from one IP address, which all agents of a contact centre may share.
@@ -173,7 +182,7 @@ fn wait_ms(
     limit: TokenBucketLimit,
     now_ms: u64,
 ) -> u64 {
-    let debt_ms = buckets.get(key).copied().unwrap_or_default().saturating_sub(now_ms);
+    let debt_ms = limit.debt_ms(buckets.get(key), now_ms);
     (debt_ms + limit.refill_ms).saturating_sub(limit.burst * limit.refill_ms)
 }
 
@@ -183,7 +192,7 @@ fn charge(
     limit: TokenBucketLimit,
     now_ms: u64,
 ) {
-    let full_at_ms = buckets.get(&key).copied().unwrap_or_default().max(now_ms) + limit.refill_ms;
+    let full_at_ms = now_ms + limit.debt_ms(buckets.get(&key), now_ms) + limit.refill_ms;
     put(buckets, key, full_at_ms);
 }
 
@@ -262,6 +271,16 @@ mod tests {
             LoginError::BadCredentials,
             "a successful login resets the failure count"
         );
+    }
+
+    #[test]
+    fn corrected_clock_locks_nobody_out_and_keeps_the_limit() {
+        let limiter = LoginRateLimiter::default();
+        failed_login(&limiter, "anna", 1, NOW + 8 * 3_600_000);
+
+        let guesses = (0..100).map(|_| failed_login(&limiter, "anna", 1, NOW));
+        let checked = guesses.filter(|error| *error == LoginError::BadCredentials).count();
+        assert_eq!(checked as u64, USER_AND_ADDRESS_LIMIT.burst);
     }
 
     #[test]

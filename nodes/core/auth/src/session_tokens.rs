@@ -7,7 +7,7 @@ use proto::v1::{Agent, Document, PhoneLogin, document};
 use sha2::Sha256;
 use tonic::Status;
 
-use crate::revoked_sessions::SESSION_LIFETIME_MS;
+use crate::revoked_sessions::{CLOCK_SKEW_MS, SESSION_LIFETIME_MS};
 
 /// Maximum total lifetime of a renewed session, in milliseconds.
 const TOTAL_LIFETIME_MS_MAX: u64 = 7 * 24 * 3_600_000;
@@ -78,9 +78,10 @@ impl SessionClaims {
         format!("{name}:{id:x}:{issued_ms:x}:{until_ms:x}:{known:x}{origin}")
     }
 
-    /// Returns whether the session has not expired yet.
+    /// Returns whether the session has not expired yet. One that would outlast a revocation was issued
+    /// while the time was ahead, and does not count.
     pub const fn is_valid_at(&self, now_ms: u64) -> bool {
-        now_ms < self.until_ms
+        now_ms < self.until_ms && self.until_ms - now_ms <= SESSION_LIFETIME_MS + CLOCK_SKEW_MS
     }
 
     /// Returns a copy of the session with a later expiry time. Returns `None` if the session is

@@ -76,6 +76,7 @@ pub mod shard_actor_map;
 pub mod shard_router;
 pub mod shard_tenants;
 pub mod sip_trace_relay;
+pub mod spooled_sms;
 pub mod state_machine;
 pub mod task_dispatcher;
 pub mod tenant_move_protocol;

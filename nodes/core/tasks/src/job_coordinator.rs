@@ -35,6 +35,8 @@ use crate::{
 
 /// How often the workers receive the schedule.
 const SCHEDULE_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the SMS spools are counted.
+const SPOOL_COUNT_INTERVAL: Duration = Duration::from_secs(15);
 /// The most requests that are answered at once. A worker has one for each running round.
 const REQUESTS_MAX: usize = 2_048;
 
@@ -73,6 +75,7 @@ impl JobCoordinator {
         };
         tokio::join!(
             coordinator.publish_schedules(&scheduler),
+            coordinator.measure_sms_spools(),
             coordinator.dispatcher.answer_requests(|it| &mut it.jobs, REQUESTS_MAX, answer),
             scheduler.run(Arc::new(NodeJobHost(Arc::clone(&coordinator)))),
         );
@@ -98,6 +101,18 @@ impl JobCoordinator {
             } else {
                 node_scheduler.set_schedule(self.dispatcher.runnable_jobs(&schedule, None));
             }
+        }
+    }
+
+    /// Counts the spools apart from the jobs, because those do not run without the database.
+    async fn measure_sms_spools(&self) {
+        loop {
+            next_poll(SPOOL_COUNT_INTERVAL).await;
+            let sizes = match self.shards.queries().read_local(0, |core| core.leads(0)).await {
+                Some(true) => node::spooled_sms::count(&self.shards, &self.dispatcher, None).await,
+                Some(false) | None => Vec::new(),
+            };
+            self.metrics.sms.set_spools(&sizes);
         }
     }
 

@@ -149,6 +149,8 @@ export const METHOD_ROLES = {
   'Recordings/DeleteRecording': 'admin',
   'Recordings/SetLegalHold': 'admin',
   'Recordings/ReleaseLegalHold': 'admin',
+  'Recordings/ReleaseQuarantined': 'admin',
+  'Recordings/DeleteQuarantined': 'admin',
   'Recordings/ListRecordingKeys': 'operator auditor admin',
   'Recordings/RotateRecordingKey': 'admin',
   'Recordings/ReencryptRecordingKeys': 'admin',

@@ -144,6 +144,8 @@ export interface Methods {
   'Recordings/DeleteRecording': [DeleteRecordingRequest, CallRecording];
   'Recordings/SetLegalHold': [SetLegalHoldRequest, CallRecording];
   'Recordings/ReleaseLegalHold': [ReleaseLegalHoldRequest, CallRecording];
+  'Recordings/ReleaseQuarantined': [ReleaseQuarantinedRequest, QuarantineOutcome];
+  'Recordings/DeleteQuarantined': [DeleteQuarantinedRequest, QuarantineOutcome];
   'Recordings/ListRecordingKeys': [ListRecordingKeysRequest, RecordingKeyList];
   'Recordings/RotateRecordingKey': [RotateRecordingKeyRequest, RecordingKeyInfo];
   'Recordings/ReencryptRecordingKeys': [ReencryptRecordingKeysRequest, RecordingKeyList];
@@ -1391,6 +1393,8 @@ export interface Command {
   report_gateway_overload?: ReportGatewayOverload;
   report_gateway_crash?: ReportGatewayCrash;
   return_call?: ReturnCall;
+  confirm_time?: ConfirmTime;
+  repair_time?: RepairTime;
 }
 
 export interface CommandCompleted {
@@ -1441,6 +1445,8 @@ export interface ConfirmLeg {
   passport: string;
   tenure: number;
 }
+
+export type ConfirmTime = { [key: string]: never };
 
 export interface ConsultCall {
   call: number | string;
@@ -1862,6 +1868,16 @@ export interface CustomerContact {
   subject: string;
 }
 
+export interface DataLoss {
+  tenant: string;
+  source: string;
+  what: string;
+  amount: number;
+  from_ms: number;
+  until_ms: number;
+  is_acknowledged: boolean;
+}
+
 export interface DatabaseRewind {
   tenant: string;
   at_ms: number;
@@ -1946,6 +1962,10 @@ export interface DeleteForecastHistoryResponse {
 
 export interface DeleteLegalHoldRequest {
   id: number;
+}
+
+export interface DeleteQuarantinedRequest {
+  ids: number[];
 }
 
 export interface DeleteRecordingRequest {
@@ -2742,6 +2762,8 @@ export interface Forwarding {
   mobile_after_seconds: number;
 }
 
+export type GatewayFault = 'GATEWAY_FAULT_UNSPECIFIED' | 'GATEWAY_FAULT_SPOOL' | 'GATEWAY_FAULT_STORE' | 'GATEWAY_FAULT_TRUNKS' | 'GATEWAY_FAULT_SOCKETS';
+
 export interface GatewayInfo {
   id: string;
   sip: string;
@@ -2753,6 +2775,7 @@ export interface GatewayInfo {
   overloaded: boolean;
   spool_bytes?: number;
   calls_kept: number;
+  fault: GatewayFault;
 }
 
 export interface GatewayList {
@@ -3031,6 +3054,8 @@ export interface HistoryExportStatus {
   rewinds: DatabaseRewind[];
   suspensions: DatabaseSuspension[];
   buffer_left_ms?: number;
+  journal?: JournalReach;
+  quarantined_audio: QuarantinedAudio[];
 }
 
 export interface HistoryInterval {
@@ -3193,6 +3218,11 @@ export interface IvrPathFlow {
 export interface JoinRule {
   when?: Condition;
   action?: Action;
+}
+
+export interface JournalReach {
+  current_ms: number;
+  forecast_ms: number;
 }
 
 export interface KeyAction {
@@ -3445,6 +3475,7 @@ export interface ListRecordingsRequest {
   with_pauses: boolean;
   with_one_way_audio: boolean;
   with_legal_hold: boolean;
+  quarantined: boolean;
   page_size: number;
   page_token: string;
   original: boolean;
@@ -3988,6 +4019,16 @@ export interface PullCall {
   by: string;
 }
 
+export interface QuarantineOutcome {
+  done: number[];
+  refused: RefusedRecording[];
+}
+
+export interface QuarantinedAudio {
+  tenant: string;
+  recordings: number;
+}
+
 export interface QuarantinedTenant {
   tenant: string;
   nodes: string[];
@@ -4279,7 +4320,7 @@ export interface RecordingSpan {
 
 export type RecordingSpanKind = 'RECORDING_SPAN_KIND_UNSPECIFIED' | 'RECORDING_SPAN_KIND_PARTY' | 'RECORDING_SPAN_KIND_HOLD' | 'RECORDING_SPAN_KIND_PAUSE' | 'RECORDING_SPAN_KIND_MONITOR' | 'RECORDING_SPAN_KIND_SPEECH' | 'RECORDING_SPAN_KIND_NO_AUDIO';
 
-export type RecordingState = 'RECORDING_STATE_UNSPECIFIED' | 'RECORDING_STATE_RECORDING' | 'RECORDING_STATE_PROCESSING' | 'RECORDING_STATE_READY';
+export type RecordingState = 'RECORDING_STATE_UNSPECIFIED' | 'RECORDING_STATE_RECORDING' | 'RECORDING_STATE_PROCESSING' | 'RECORDING_STATE_READY' | 'RECORDING_STATE_QUARANTINED';
 
 export interface RecordingStatus {
   tenants: TenantRecordingStatus[];
@@ -4313,6 +4354,11 @@ export interface RefusedCall {
   has_cdr: boolean;
 }
 
+export interface RefusedRecording {
+  id: number;
+  reason: string;
+}
+
 export interface Region {
   name: string;
   numbers: string[];
@@ -4327,6 +4373,7 @@ export interface RegisterContact {
   flow: boolean;
   formerly: string;
   reg_id: number;
+  is_restored: boolean;
 }
 
 export interface ReindexRecordingsRequest {
@@ -4358,6 +4405,11 @@ export interface ReleaseLegalHoldRequest {
   reason: string;
 }
 
+export interface ReleaseQuarantinedRequest {
+  ids: number[];
+  despite_erasures: boolean;
+}
+
 export type RemoveCampaignContactReply = { [key: string]: never };
 
 export interface RemoveCampaignContactRequest {
@@ -4386,6 +4438,8 @@ export interface ReopenEvaluationRequest {
   base_version: number;
   by: string;
 }
+
+export type RepairTime = { [key: string]: never };
 
 export interface ReplayWebhookReply {
   replayed: number;
@@ -4436,6 +4490,7 @@ export interface ReportGatewayOverload {
   gateway: string;
   incarnation: number;
   overloaded: boolean;
+  fault: GatewayFault;
 }
 
 export interface ReportHttpLookup {
@@ -4909,6 +4964,7 @@ export interface Session {
   queue_dispositions: QueueDispositions[];
   has_sms_provider: boolean;
   needs_setup: boolean;
+  at_ms: number;
 }
 
 export type SessionsEnded = { [key: string]: never };
@@ -5395,6 +5451,9 @@ export interface Status {
   dependencies: DependencyStatus[];
   time_zone: string;
   faults: string[];
+  sms_waiting: number;
+  spool_left_ms?: number;
+  losses: DataLoss[];
 }
 
 export interface StatusFrame {

@@ -23,7 +23,8 @@
 //!    `do_not_call` and `message_delivery`.
 //! 5. Features: `transcript_queries`, `transcripts`, `recordings`, `sms`, `campaigns`, `quality`,
 //!    `planning`, `queries`, `text_contacts`, `conversations` and `job_queue`.
-//! 6. Operations on all features: `erasure`, `ingest`, `retention`, `recovery`, `tables` and `copy`.
+//! 6. Operations on all features: `erasure`, `ingest`, `retention`, `deadline_repair`, `recovery`,
+//!    `tables` and `copy`.
 
 // This module comes first, so that its macros are in scope in all others.
 #[macro_use]
@@ -39,6 +40,7 @@ pub mod conversations;
 mod copy;
 mod database;
 mod database_url;
+mod deadline_repair;
 pub mod do_not_call;
 mod erased_calls;
 mod erasure;

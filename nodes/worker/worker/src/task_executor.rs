@@ -455,6 +455,10 @@ impl TaskExecutor {
                 let cursor = sql(task_spans::store_history(self.database()?, &task)).await?;
                 responder.reply(HistoryCursor { cursor })
             }
+            Request::RepairDeadlines(now_ms, responder) => {
+                self.database()?.repair_deadlines(now_ms).await.map_err(database_failure)?;
+                responder.reply(true)
+            }
             Request::ExpireHistory(task, responder) => {
                 let has_more = self.database()?.expire(&task).await.map_err(database_failure)?;
                 responder.reply(!has_more)

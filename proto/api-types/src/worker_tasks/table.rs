@@ -78,6 +78,7 @@ declare_tasks! {
         => sql("history_export", Budget::Export).timeout_s(60);
     // The output is false if more rows have expired.
     ExpireHistory(ExpireHistoryTask) -> (output.Done: bool) => sql("history_retention", Budget::Export).timeout_s(120);
+    RepairDeadlines(u64) -> (output.Done: bool) => sql("history_retention", Budget::Export).timeout_s(120);
 
     // The node sends this task to a chosen worker, outside the budgets.
     Doctor(DoctorTask) -> (output.DoctorResult: DoctorResult)

@@ -63,6 +63,7 @@ fn name_in<'a>(kind: &'a Kind, routing_context: Option<&'a HttpContext>) -> Opti
         | Kind::DeleteObject(_)
         | Kind::StoreHistory(_)
         | Kind::ExpireHistory(_)
+        | Kind::RepairDeadlines(_)
         | Kind::EraseHistory(_)
         | Kind::Database(_)
         | Kind::Doctor(_) => return None,

@@ -149,6 +149,7 @@ impl Tenant {
                 call_timers::set_call_timer(&mut self.cx, key);
             }
             call_timers::extend_call_deadlines(&mut self.cx, key, ms);
+            call_timers::keep_callback_over_jump(&mut self.cx, key, ms);
             call_recording::note_outage_for_recording(&mut self.cx, key, ms);
         }
     }

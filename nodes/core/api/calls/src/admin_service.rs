@@ -100,9 +100,17 @@ impl admin_server::Admin for AdminService {
         let zone = RequestTimes::of(&self.querier.shards, &scope).zone().await;
         overview.status.time_zone = zone.unwrap_or_default();
         overview.status.has_no_worker = !self.dispatcher.has_worker();
-        overview.status.sms_waiting =
-            crate::spooled_sms::count(&self.querier.shards, &self.dispatcher, &scope).await;
+        let spools =
+            node::spooled_sms::count(&self.querier.shards, &self.dispatcher, scope.tenant());
+        let waiting: u64 = spools.await.iter().map(|(_, count)| count).sum();
+        overview.status.sms_waiting = u32::try_from(waiting).unwrap_or(u32::MAX);
         let with_errors = may_see_dependency_errors(&request);
+        if let Some(history) = overview.status.history.as_mut().filter(|it| !it.error.is_empty())
+            && (!with_errors || !scope.tenant_or_default().is_default())
+        {
+            // The cause can name the database's address.
+            history.error = "the export is failing; the cluster's operator can see why".to_owned();
+        }
         overview.status.dependencies =
             visible_dependencies(&self.dependencies, &scope, with_errors).await;
         Ok(Response::new(overview.status))

@@ -13,7 +13,6 @@ mod gateway_drain;
 mod refused_call_list;
 mod remote_record_reader;
 mod scheduled_reports_api;
-mod spooled_sms;
 mod statistics_api;
 mod stats_breakdowns;
 mod user_commands;

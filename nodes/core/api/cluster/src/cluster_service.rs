@@ -147,7 +147,7 @@ impl cluster_server::Cluster for ClusterService {
         &self,
         _: Request<RepairClockRequest>,
     ) -> Result<Response<ClockChangeReply>, Status> {
-        Box::pin(log_time::repair(&self.querier())).await.map(Response::new)
+        Box::pin(log_time::repair(&self.querier(), &self.dispatcher)).await.map(Response::new)
     }
 
     async fn detach_database(

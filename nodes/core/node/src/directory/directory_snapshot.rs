@@ -173,7 +173,6 @@ impl Directory {
             self.report_deliveries.save(),
             DirectorySnapshot {
                 last_backup_ms: self.last_backup_ms,
-                time_jump: self.time_jump.saved(),
                 history_database: self.history_database.clone(),
                 database_copy: self.database_copy.clone(),
                 losses: self.losses.clone(),
@@ -209,6 +208,7 @@ impl Directory {
         let mut snapshot = DirectorySnapshot {
             version: self.version,
             at_ms: self.at_ms,
+            time_jump: self.time_jump.saved(),
             changes: self.changes,
             rules: self.cluster_version,
             decided: self.proposal_results.save(),

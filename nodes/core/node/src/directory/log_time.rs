@@ -54,6 +54,15 @@ impl Directory {
         self.idempotency.expire(retention_ms);
     }
 
+    /// Counts a backup's age as skipped, because nothing has checked a new cluster's clock. A backup from
+    /// the future brings its time along, so that a repair corrects what it has stored.
+    pub(super) fn continue_time_of_backup(&mut self, taken_ms: u64, jump: TimeJump) {
+        if Feature::TimeRepair.is_enabled(self.cluster_version) {
+            self.time_jump = jump.after_step(taken_ms, self.at_ms);
+            self.at_ms = self.at_ms.max(taken_ms);
+        }
+    }
+
     pub(super) fn confirm_time(&mut self) -> Result<(), Rejection> {
         self.require(Feature::TimeRepair, NEEDS_UPGRADE)?;
         self.time_jump = TimeJump::default();
@@ -141,8 +150,8 @@ fn correct_timestamps(saved: &mut DirectorySnapshot, now_ms: u64, last_right_ms:
 #[cfg(test)]
 mod tests {
     use proto::v1::{
-        AdvanceClock, ApiToken, ConfirmTime, DirectoryEntry, RepairTime, ReportMail, WebhookRow,
-        directory_entry::Kind,
+        AdvanceClock, ApiToken, ConfirmTime, DirectoryEntry, RepairTime, ReportMail,
+        RestoreDirectory, WebhookRow, directory_entry::Kind,
     };
 
     use super::*;
@@ -169,6 +178,21 @@ mod tests {
 
         apply(&mut directory, WRONG_MS, Kind::ConfirmTime(ConfirmTime {}));
         assert_eq!(directory.retention_time_ms(WRONG_MS), WRONG_MS);
+    }
+
+    #[test]
+    fn age_of_a_backup_and_its_own_jump_count_as_skipped() {
+        let mut old = Directory { at_ms: NOW_MS, ..at_cluster_version(16) };
+        apply(&mut old, NOW_MS + DAY_MS, Kind::AdvanceClock(AdvanceClock {}));
+        let snapshot = old.begin_backup(|_| String::new()).finish();
+
+        let mut new = Directory { at_ms: WRONG_MS, ..at_cluster_version(16) };
+        apply(
+            &mut new,
+            WRONG_MS,
+            Kind::Restore(RestoreDirectory { snapshot, ..Default::default() }),
+        );
+        assert_eq!(new.retention_time_ms(WRONG_MS), NOW_MS);
     }
 
     #[test]

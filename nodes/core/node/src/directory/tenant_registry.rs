@@ -368,6 +368,7 @@ impl Directory {
 
         tenants.rows.into_values().for_each(|row| self.restore_tenant(row));
         self.restore_journal(journal::Journal::restore(saved.journal));
+        self.continue_time_of_backup(saved.at_ms, saved.time_jump.unwrap_or_default());
         self.changes += 1;
         Ok(())
     }

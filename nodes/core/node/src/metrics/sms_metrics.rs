@@ -26,6 +26,7 @@ pub struct SmsMetrics {
     messages: Family<[(&'static str, &'static str); 1], Counter>,
     queued: Family<ProviderLabel, Gauge>,
     ready: Family<ProviderLabel, Gauge>,
+    spooled: Family<[(&'static str, String); 1], Gauge>,
 }
 
 impl SmsMetrics {
@@ -45,6 +46,11 @@ impl SmsMetrics {
             "1 if an SMS provider accepts messages. Only the leader of shard 0 reports this metric",
             self.ready.clone(),
         );
+        registry.register(
+            "sms_spooled",
+            "Inbound messages and receipts that wait for the history database. Only the leader of shard 0 reports this metric",
+            self.spooled.clone(),
+        );
         STATES.into_iter().for_each(|state| self.count(state, 0));
     }
 
@@ -52,6 +58,15 @@ impl SmsMetrics {
     pub fn count(&self, state: &str, messages: u64) {
         if let Some(state) = STATES.into_iter().find(|known| *known == state) {
             self.messages.get_or_create_owned(&[("state", state)]).inc_by(messages);
+        }
+    }
+
+    /// Replaces the sizes of the tenants' spools.
+    pub fn set_spools(&self, sizes: &[(TenantName, u64)]) {
+        self.spooled.clear();
+        for (tenant, size) in sizes {
+            let label = [("tenant_name", tenant.display_name().to_owned())];
+            self.spooled.get_or_create_owned(&label).set(gauge_value(*size));
         }
     }
 

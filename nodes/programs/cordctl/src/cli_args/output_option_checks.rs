@@ -3,7 +3,9 @@
 use super::{Args, CliCommand};
 use crate::{
     cli_error::CliError,
-    commands::recording_command::{RecordingCommand, key_command::KeyCommand},
+    commands::recording_command::{
+        RecordingCommand, key_command::KeyCommand, quarantine::QuarantineCommand,
+    },
     output_rendering::OutputFormat,
 };
 
@@ -41,9 +43,13 @@ impl Args {
             (CliCommand::Conversation(_), "search") => CommandOutputKind::List,
             (CliCommand::Sms(_), "providers") => CommandOutputKind::List,
             (CliCommand::Webhook(_), "deliveries") => CommandOutputKind::List,
-            (CliCommand::Recording(RecordingCommand::Key(KeyCommand::List)), _) => {
-                CommandOutputKind::List
-            }
+            (
+                CliCommand::Recording(
+                    RecordingCommand::Key(KeyCommand::List)
+                    | RecordingCommand::Quarantine(QuarantineCommand::List { .. }),
+                ),
+                _,
+            ) => CommandOutputKind::List,
             (CliCommand::Contact(_) | CliCommand::Transcript(_), "get") => {
                 CommandOutputKind::Object
             }

@@ -75,7 +75,7 @@ pub(crate) async fn run(
                 .send("clock repair", RepairClockRequest {}, ClusterClient::repair_clock)
                 .await?,
             "set back by",
-            "No time is in the future, so nothing was changed.",
+            "No log's time is in the future.",
         ),
     };
 

@@ -6,7 +6,7 @@ mod export;
 mod export_index;
 pub(crate) mod key_command;
 mod missed;
-mod quarantine;
+pub(crate) mod quarantine;
 mod recording_views;
 mod reindex;
 mod retention;

@@ -83,7 +83,7 @@ pub(crate) async fn queue_reply(
         ("request_key", short_hash(&format!("conversation/{conversation}/{number}")).into()),
         ("created_at", Value::Time(sent_ms)),
         ("updated_at", Value::Time(sent_ms)),
-        ("due_at", Value::Time(sent_ms)),
+        ("due_at", Value::Time(sent_ms.min(crate::clock::now_ms()))),
         ("expires_at", Value::Time(sent_ms.saturating_add(LIFETIME_MS))),
     ];
     tx.insert("sms_messages", vec![row], "ON CONFLICT DO NOTHING").await

@@ -1,8 +1,9 @@
 //! Implements `ConfirmClock` and `RepairClock` (ADR 0156). Both change one log after another, and can be
 //! repeated after a failure.
 
+use api_types::worker_tasks::RepairDeadlines;
 use cluster_version::Feature;
-use node::node_vitals::clock_error_ms;
+use node::{monotonic_clock::now_ms, node_vitals::clock_error_ms, task_dispatcher::TaskDispatcher};
 use node_api::{cluster_overview::LogTime, cluster_querier::ClusterQuerier};
 use proto::v1::{
     ClockChange, ClockChangeReply, ConfirmTime, RepairTime, TotalsRequest, command,
@@ -23,11 +24,25 @@ pub(super) async fn confirm(querier: &ClusterQuerier) -> Result<ClockChangeReply
     change(querier, logs, |log| log.skipped_ms, entry, command).await
 }
 
-pub(super) async fn repair(querier: &ClusterQuerier) -> Result<ClockChangeReply, Status> {
+pub(super) async fn repair(
+    querier: &ClusterQuerier,
+    dispatcher: &TaskDispatcher,
+) -> Result<ClockChangeReply, Status> {
     let logs = read_logs(querier).await?;
     let entry = directory_entry::Kind::RepairTime(RepairTime {});
     let command = command::Kind::RepairTime(RepairTime {});
-    change(querier, logs, |log| log.ahead_ms, entry, command).await
+    let reply = change(querier, logs, |log| log.ahead_ms, entry, command).await?;
+
+    let queries = querier.shards.queries();
+    if queries.read_local_directory(|it| it.history_database().is_some()).await != Some(false) {
+        dispatcher.run(RepairDeadlines(now_ms())).await.map_err(|error| {
+            Status::failed_precondition(format!(
+                "the time is right again, but the deadlines in the history database may not be: \
+                 {error}; repeat the command when the database is available"
+            ))
+        })?;
+    }
+    Ok(reply)
 }
 
 /// Returns the times of all logs, if the cluster is ready to change them.

@@ -30,6 +30,9 @@ use crate::{
 };
 
 const FINGERPRINT_BYTES: usize = 16;
+/// The most by which two workers' times are taken to differ.
+const CLOCK_SKEW_MS_MAX: u64 = 60_000;
+
 /// The most messages of a conversation. Agents can still answer one that the customer has filled.
 pub(super) const ALL_MESSAGES_MAX: u32 = 2 * CONVERSATION_MESSAGES_MAX;
 /// Limits the acknowledgements that forged senders can cause.
@@ -316,7 +319,10 @@ impl<'a> Planner<'a> {
             return 0;
         };
         header.last_message += 1;
-        header.updated_ms = header.updated_ms.max(self.now_ms);
+        // The times of messages keep their order despite clock skew, but not after a repair of the time.
+        if !(self.now_ms..self.now_ms + CLOCK_SKEW_MS_MAX).contains(&header.updated_ms) {
+            header.updated_ms = self.now_ms;
+        }
         values.attachment_bytes += attachment_bytes(&message);
 
         let kind = message.kind();

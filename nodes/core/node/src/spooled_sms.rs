@@ -1,4 +1,4 @@
-//! Counts the inbound SMS that wait for the history database, for the cluster's status.
+//! Counts the inbound SMS that wait for the history database, for the status and the metrics.
 
 use std::collections::BTreeSet;
 
@@ -7,29 +7,30 @@ use api_types::{
     worker_tasks::{WorkerTask as _, sms},
 };
 use futures::future::join_all;
-use node::{directory::Directory, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
-use node_api::tenant_scope::TenantScope;
 use proto::v1::{SmsOperation, SmsTask, document};
 
-/// Adds up the spools of the tenants in scope. One that no worker can list is left out, because the
-/// status reports the recording store's failure.
+use crate::{directory::Directory, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
+
+/// Returns the size of one tenant's spool, or of each tenant's. One that no worker can list is left
+/// out, because the recording store's failure is reported anyway.
 #[async_macros::boxed]
-pub(crate) async fn count(
+pub async fn count(
     shards: &ShardRouter,
     dispatcher: &TaskDispatcher,
-    scope: &TenantScope,
-) -> u32 {
+    only: Option<TenantName<&str>>,
+) -> Vec<(TenantName, u64)> {
     let tenants = shards.queries().read_local_directory(tenants_with_http_providers).await;
     let mut counts = Vec::new();
     for tenant in tenants.unwrap_or_default() {
-        if scope.includes(TenantName::new(&tenant)) {
+        let name = TenantName::new(&tenant).into_owned();
+        if only.is_none_or(|only| only == name.as_ref()) {
             let operation = Some(SmsOperation { tenant, ..SmsOperation::default() });
-            let context = SmsTask { operation, ..SmsTask::default() };
-            counts.push(dispatcher.run(sms::CountSpool(true).with_context(context)));
+            let task =
+                sms::CountSpool(true).with_context(SmsTask { operation, ..SmsTask::default() });
+            counts.push(async move { Some((name, dispatcher.run(task).await.ok()?)) });
         }
     }
-    let total: u64 = join_all(counts).await.into_iter().flatten().sum();
-    u32::try_from(total).unwrap_or(u32::MAX)
+    join_all(counts).await.into_iter().flatten().collect()
 }
 
 fn tenants_with_http_providers(directory: &Directory) -> BTreeSet<String> {
