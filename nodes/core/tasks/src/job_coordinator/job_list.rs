@@ -7,7 +7,10 @@ use std::{
 
 use api_types::TenantName;
 use cluster_version::Feature;
-use node::directory::{Directory, document_tenant};
+use node::{
+    directory::{Directory, document_tenant},
+    monotonic_clock::now_us,
+};
 use prost::Message;
 use proto::v1::{JobSchedule, RecordingKey, ScheduledJob, ScheduledJobKind as Kind, document};
 
@@ -42,15 +45,16 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
     }
 
     // A new revision starts a round, so deletions follow as soon as an admin confirms skipped time.
-    let skipped_ms = directory.skipped_ms(directory.now_ms());
+    // Like a round, this counts a jump that is not in the log yet.
+    let jump_bit = u64::from(directory.skipped_ms(now_us() / 1_000) > 0) << 63;
     for (tenant, days) in history_retention_days(directory) {
-        add(Kind::HistoryRetention, Some(tenant), u64::from(days) ^ skipped_ms);
+        add(Kind::HistoryRetention, Some(tenant), u64::from(days) ^ jump_bit);
     }
     // A loss starts a round of retention, which finds the audio whose records are missing.
     let latest_loss_ms = directory.losses().map(|loss| loss.from_ms).max().unwrap_or(0);
     for (tenant, row) in directory.recording_keys() {
         let policy = config::retention_policy(documents, tenant.wire_name());
-        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]) ^ latest_loss_ms ^ skipped_ms);
+        add(Kind::RecordingRetention, Some(tenant), hash(&[policy]) ^ latest_loss_ms ^ jump_bit);
         if row.keys.len() > 1 {
             add(Kind::RecordingKeyRotation, Some(tenant), key_revision(&row.keys));
         }
