@@ -11,6 +11,8 @@ use crate::ledger::{Event, Fault, Purpose};
 const TIME_TOLERANCE_MS: u64 = 1_000;
 /// A killed gateway loses the audio that it has not uploaded, and a hung disk delays decisions.
 const FAULT_TOLERANCE_MS: u64 = 5_000;
+/// How long a gateway waits for the ACK of its answer (RFC 3261 13.3.1.4).
+const ACK_TIMEOUT_MS: u64 = 32_000;
 
 /// Each message arrives, and not more often than it was sent.
 pub(super) fn messages_arrive_once(day: &Timeline<'_>, verdict: &mut Verdict) {
@@ -48,7 +50,8 @@ pub(super) fn contacts_are_right(day: &Timeline<'_>, verdict: &mut Verdict) {
         let greeted_ms = call.greeting().map_or(call.time.start, |(_, since_ms)| since_ms);
         let starts = call.time.start - tolerance_ms..=greeted_ms + tolerance_ms;
         let end_error_ms = (started_ms + duration_ms).abs_diff(call.time.end);
-        let is_end_right = end_error_ms <= tolerance_ms || call.purpose == Some(Purpose::Callback);
+        let is_end_right = end_error_ms <= tolerance_ms + ack_wait_ms(day, call)
+            || call.purpose == Some(Purpose::Callback);
         verdict.check(starts.contains(&started_ms) && is_end_right, || {
             format!(
                 "{} called {} for {} ms, but is stored {} with {duration_ms} ms",
@@ -98,4 +101,11 @@ fn tolerance_ms(day: &Timeline<'_>, call: &Leg<'_>) -> u64 {
     let faults = [Fault::GatewaySigkill, Fault::DiskHang];
     let is_hit = faults.into_iter().any(|fault| day.touches(&call.time, fault, FAULT_TOLERANCE_MS));
     if is_hit { FAULT_TOLERANCE_MS } else { TIME_TOLERANCE_MS }
+}
+
+/// If a gateway dies as it answers, and the caller hangs up before the failover, the next gateway cannot
+/// tell that from a lost answer.
+fn ack_wait_ms(day: &Timeline<'_>, call: &Leg<'_>) -> u64 {
+    let is_brief = call.time.end - call.time.start < TIME_TOLERANCE_MS;
+    if is_brief && day.touches(&call.time, Fault::GatewaySigkill, 0) { ACK_TIMEOUT_MS } else { 0 }
 }
