@@ -227,6 +227,8 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Recordings/DeleteRecording", json!({ "id": recording })),
         ("Recordings/SetLegalHold", json!({ "id": recording, "reason": "mine" })),
         ("Recordings/ReleaseLegalHold", json!({ "id": recording })),
+        ("Recordings/ReleaseQuarantined", json!({ "ids": [recording] })),
+        ("Recordings/DeleteQuarantined", json!({ "ids": [recording] })),
         ("Recordings/ListRecordingKeys", json!({})),
         ("Recordings/RotateRecordingKey", json!({})),
         ("Recordings/ReencryptRecordingKeys", json!({})),
@@ -534,8 +536,10 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
                     !(request.contains("zebra-campaign") && is_success(&response)),
                     "the role {role} can use another tenant's campaign through {method}"
                 );
+                // A request for several recordings succeeds, and names those that it refuses.
+                let is_refused = !is_success(&response) || body.contains("has no such recording");
                 ensure!(
-                    !(request.contains(&recording) && is_success(&response)),
+                    !request.contains(&recording) || is_refused,
                     "the role {role} can use another tenant's recording through {method}"
                 );
                 ensure!(

@@ -36,7 +36,7 @@ fn callbacks_wait_for_a_stopped_database() -> anyhow::Result<()> {
     let outage = stopped_ms..=unix_ms();
 
     it.wait_until_spool_has(12)?;
-    let gauge = r#"cordboard_node_sms_spooled{tenant_name="main"}"#;
+    let gauge = "cordboard_node_sms_spooled";
     tests::condition_polling::wait_for("the metric counts the spool", || {
         (it.centre.cluster.metric("n1", gauge).ok()? as u64 == 12).then_some(())
     })?;

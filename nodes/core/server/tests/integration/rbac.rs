@@ -444,6 +444,8 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
             "Recordings/RotateRecordingKey",
             "Recordings/ReencryptRecordingKeys",
             "Recordings/ReindexRecordings",
+            "Recordings/ReleaseQuarantined",
+            "Recordings/DeleteQuarantined",
         ],
     ),
     ("Set, list and remove secrets", &["Secrets/Set", "Secrets/List", "Secrets/Remove"]),

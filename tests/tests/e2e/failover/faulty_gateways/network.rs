@@ -36,6 +36,11 @@ fn gateway_without_rtp_ports_keeps_some_for_an_emergency() -> anyhow::Result<()>
 #[test]
 fn drain_keeps_the_calls_for_which_the_other_gateway_has_no_ports() -> anyhow::Result<()> {
     let mut it = Installation::start()?;
+    let mut arguments = it.gateways[0].arguments.iter_mut().skip_while(|it| *it != "--drain-ms");
+    *arguments.nth(1).expect("a development gateway has a short drain") = "60000".to_owned();
+    it.restart(1, &[])?;
+    it.wait_until_both_serve()?;
+
     let (call, agent_call) = it.calls.connect_to_anna()?;
     // With their agent and the first call, these callers need 27 ports, and each gateway has 20.
     let phone = &it.calls.boris.phone;
