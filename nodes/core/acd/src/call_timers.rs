@@ -55,14 +55,10 @@ pub(crate) fn call_deadline(cx: &Context, call: &Call) -> Option<Timestamp> {
     times.flatten().min()
 }
 
-/// Postpones a callback's expiry if `ms` is a jump in time, which a wrong clock may have caused (ADR 0156).
-pub(crate) fn keep_callback_over_jump(cx: &mut Context, key: CallKey, ms: u64) {
-    if ms > core_types::v1::TimeJump::STEP_MS_MAX
-        && Feature::TimeRepair.is_enabled(cx.cluster_version)
-        && cx.calls[key].active_queue_entry().is_some()
-        && let Some(callback) = cx.calls.callback_mut(key)
-    {
-        callback.expires = callback.expires.saturating_add(ms);
+/// Keeps a queued call's time limits from counting a jump of `ms`.
+pub(crate) fn keep_place_over_jump(cx: &mut Context, key: CallKey, ms: u64) {
+    if cx.calls[key].active_queue_entry().is_some() {
+        cx.calls.postpone_queue_limits(key, ms);
         set_call_timer(cx, key);
     }
 }

@@ -94,7 +94,7 @@ impl Tenant {
         // Nobody could answer a call while the shard had no leader, so that time does not count.
         if matches!(command, Command::TakeLead(_)) {
             if Feature::TimeRepair.is_enabled(self.cx.cluster_version) {
-                self.cx.time_jump = self.cx.time_jump.after_step(self.cx.now, at);
+                self.skip_time(at);
             }
             self.extend_all_deadlines(at - self.cx.now);
         }

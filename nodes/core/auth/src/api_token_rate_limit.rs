@@ -29,8 +29,9 @@ impl ApiTokenRateLimiter {
             // A full bucket needs no entry. This also drops the buckets of revoked tokens.
             buckets.retain(|_, full_at_us| *full_at_us > now_us);
         }
-        // The upper bound keeps a clock that is set back from blocking the token for that long.
+        // A clock that is set back must not block the token. After a large step, the bucket starts again.
         let empty_us = now_us + capacity * cost_us;
+        let known = known.filter(|full_at_us| *full_at_us <= empty_us + MINUTE_US);
         let before_us = known.unwrap_or_default().clamp(now_us, empty_us);
         let wait_us = (before_us + cost_us).saturating_sub(empty_us);
         let after_us = if wait_us == 0 { before_us + cost_us } else { before_us };
@@ -76,6 +77,7 @@ mod tests {
     fn retry_time_holds_after_the_clock_is_set_back() {
         let (limiter, crm) = (ApiTokenRateLimiter::default(), token(1, 60));
         assert_eq!(limiter.acquire(&crm, NOW + 3_600_000), Ok(()));
+        assert_eq!(limiter.acquire(&crm, NOW + 90_000), Ok(()));
         assert_eq!(limiter.acquire(&crm, NOW), Err(1));
         assert_eq!(limiter.acquire(&crm, NOW + 1_000), Ok(()));
     }

@@ -298,6 +298,15 @@ impl RecordStore {
         shard: u32,
         at_ms: u64,
     ) -> Result<Option<OutboxRecordKey>, RaftStoreError> {
+        self.last_early_key(shard, |record_ms| record_ms < at_ms)
+    }
+
+    /// Bisects a shard's records by their time.
+    fn last_early_key(
+        &self,
+        shard: u32,
+        is_early_time: impl Fn(u64) -> bool,
+    ) -> Result<Option<OutboxRecordKey>, RaftStoreError> {
         let at = |index| self.outbox.read(OutboxRecordKey { shard, index, position: 0 }, 1);
         let (Some((first, _)), Some((last, _))) =
             (at(0)?.pop(), self.outbox.read_last(shard, 1)?.pop())
@@ -309,7 +318,7 @@ impl RecordStore {
             let middle = low + (high - low) / 2;
             let next = at(middle)?.pop();
             let is_early = |(_, bytes): &(OutboxRecordKey, Vec<u8>)| {
-                Record::decode(&**bytes).is_ok_and(|it| it.at_ms < at_ms)
+                Record::decode(&**bytes).is_ok_and(|it| is_early_time(it.at_ms))
             };
             match next.filter(is_early) {
                 Some((key, _)) => (low, found) = (key.index + 1, Some(key)),

@@ -9,13 +9,14 @@ const LEASE_MS_MAX: u64 = 15 * 60_000;
 
 /// Each statement moves times to `$1`. It selects the rows that were written after `$2`, or if a table
 /// does not say when, those that are due after it. An early retry does no harm there.
-const DUE_NOW: [&str; 7] = [
+const DUE_NOW: [&str; 8] = [
     // A START lifts only an earlier STOP.
     "UPDATE stored_do_not_call SET sms_opt_out_at = $1 WHERE sms_opt_out_at > $2",
     "UPDATE sms_sessions SET leased_until = $1 WHERE leased_until > $2",
     "UPDATE sms_messages SET due_at = $1 WHERE state = 'queued' AND due_at > $2 AND updated_at > $2",
     "UPDATE email_outbox SET due_at = $1 WHERE due_at > $2",
     "UPDATE webhooks SET paused_until = $1 WHERE paused_until > $2",
+    "UPDATE webhooks SET last_success_at = $1 WHERE last_success_at > $2",
     "UPDATE webhook_deliveries SET due_at = $1, queued_at = $1
         WHERE state IN ('blocked', 'pending', 'sending', 'retrying') AND due_at > $2
             AND (queued_at > $2 OR last_attempt_at > $2 OR state = 'sending')",

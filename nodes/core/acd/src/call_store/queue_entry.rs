@@ -149,6 +149,19 @@ impl CallStore {
         (entry.step, entry.step_at) = (step, at);
     }
 
+    /// Postpones the end of the wait, the next overflow step and a callback's expiry.
+    pub(crate) fn postpone_queue_limits(&mut self, key: CallKey, ms: u64) {
+        // Every outage postpones the overflow step of a call that is ringing.
+        let is_ringing = matches!(self[key].state, super::CallState::Offered(_));
+        let entry = self.queue_entry_mut(key);
+        let limits = [
+            entry.wait_until.as_mut(),
+            entry.step_at.as_mut().filter(|_| !is_ringing),
+            entry.callback.as_mut().map(|callback| &mut callback.expires),
+        ];
+        limits.into_iter().flatten().for_each(|at| *at = at.saturating_add(ms));
+    }
+
     pub(crate) fn schedule_next_tier(&mut self, key: CallKey, at: Option<Timestamp>) {
         self.queue_entry_mut(key).tier_at = at;
     }

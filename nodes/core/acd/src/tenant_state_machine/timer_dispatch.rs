@@ -131,6 +131,28 @@ impl Tenant {
         }
     }
 
+    /// Notes a jump in time to `at`, if it is one. A wrong clock may have caused it, so it costs no caller their
+    /// place, and counts for no agent's times (ADR 0156).
+    pub(crate) fn skip_time(&mut self, at: Timestamp) {
+        let cx = &mut self.cx;
+        let jumps = cx.time_jump.after_step(cx.now, at);
+        if jumps == cx.time_jump {
+            return;
+        }
+        cx.time_jump = jumps;
+
+        let skipped_ms = at - cx.now;
+        for key in (0..cx.calls.slots()).map(CallKey::from_slot) {
+            if cx.calls.get(key).is_some() {
+                call_timers::keep_place_over_jump(cx, key, skipped_ms);
+            }
+        }
+        for key in cx.router.agents().keys() {
+            statistics::count_agent_time(cx, key);
+            cx.router[key].skip_time(at);
+        }
+    }
+
     /// Postpones the timeouts of all calls, offers and voicemail e-mails by `ms`, the length of a period
     /// in which no Raft leader could process events. It scans every call, but runs only after a leader
     /// change or a clock jump.
@@ -149,7 +171,6 @@ impl Tenant {
                 call_timers::set_call_timer(&mut self.cx, key);
             }
             call_timers::extend_call_deadlines(&mut self.cx, key, ms);
-            call_timers::keep_callback_over_jump(&mut self.cx, key, ms);
             call_recording::note_outage_for_recording(&mut self.cx, key, ms);
         }
     }

@@ -138,8 +138,14 @@ impl RecordStore {
         if until_ms == 0 {
             return Ok(u64::MAX);
         }
+
+        // A record that is later than the last one precedes a repair of the time, so earlier ones may follow.
+        let last = self.outbox.read_last(shard, 1)?.pop();
+        let last_ms =
+            last.and_then(|(_, bytes)| Record::decode(&*bytes).ok()).map_or(0, |it| it.at_ms);
+        let too_late = until_ms.saturating_add(TIMESTAMP_SKEW_MS)..=last_ms;
         Ok(self
-            .key_before(shard, until_ms.saturating_add(TIMESTAMP_SKEW_MS))?
+            .last_early_key(shard, |at_ms| !too_late.contains(&at_ms))?
             .map_or(0, |key| key.index + 1))
     }
 
@@ -214,6 +220,14 @@ mod tests {
                 ListCallsRequest { from_ms: 996_000, until_ms: 1_004_000, ..Default::default() };
             assert_eq!(all(span), [1_002, 1_000, 998, 996]);
         }
+
+        // Most of this shard's records are from before a repair of the time.
+        for index in 1..=100 {
+            let at_ms = index * 3_600_000 + if (5..90).contains(&index) { 1 << 40 } else { 0 };
+            records.put(3, index, vec![Record { at_ms, ..Record::default() }]);
+        }
+        records.flush();
+        assert_eq!(records.search_end_index(3, 95 * 3_600_000).expect("the read succeeds"), 96);
     }
 
     #[test]
