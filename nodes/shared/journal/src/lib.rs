@@ -214,6 +214,17 @@ impl Journal {
         }
     }
 
+    /// Moves on the positions that an earlier restore took from a clock that was ahead. The time cannot put
+    /// them beyond those of the original cluster, so a database could seem to be current.
+    pub fn leave_future_positions(&mut self, now_ms: u64) {
+        for name in self.tenants.keys().cloned().collect::<Vec<_>>() {
+            let position = self.position(&name);
+            if position >= position_after_loss(now_ms) {
+                self.tenant(&name).adopt(position.saturating_add(now_ms), Vec::new(), now_ms);
+            }
+        }
+    }
+
     fn size(&self) -> Size {
         self.tenants.values().map(TenantJournal::size).fold(Size::default(), Size::plus)
     }

@@ -112,6 +112,9 @@ impl Directory {
     /// Continues the journal of a backup whose tenants have been restored.
     pub(super) fn restore_journal(&mut self, mut journal: Journal) {
         if self.check_journal_version().is_ok() {
+            if Feature::TimeRepair.is_enabled(self.cluster_version) {
+                journal.leave_future_positions(self.at_ms);
+            }
             journal.continue_after_restore(self.tenants().map(|row| row.name.as_str()), self.at_ms);
             self.journal = journal;
         }
@@ -258,6 +261,17 @@ mod tests {
         apply(&mut directory, directory_entry::Kind::ResumeDatabase(String::new()))
             .expect("it is resumed");
         write(&mut directory, "a", recover).expect("the remaining server can be recovered");
+    }
+
+    #[test]
+    fn restore_passes_the_original_cluster_even_after_a_clock_was_ahead() {
+        let mut directory = attached(16);
+        let mut journal = Journal::default();
+        journal.continue_after_restore(["main"].into_iter(), 200 * 86_400_000);
+        let saved = journal.position("main");
+
+        directory.restore_journal(journal);
+        assert!(directory.journal().position("main") > saved + 1_000);
     }
 
     #[test]
