@@ -71,7 +71,8 @@ impl Database {
         Ok(!self.query(sql, &[tenant.into(), Value::Time(at_ms)]).await?.is_empty())
     }
 
-    /// Puts a job's audio in quarantine, unless a record or a deletion has replaced the job.
+    /// Puts a job's audio in quarantine, unless a record or a deletion has replaced the job. A
+    /// recording of which only the start is known loses its row, and its assembly job is replaced.
     #[async_macros::boxed]
     pub async fn quarantine_audio(
         &self,
@@ -85,6 +86,14 @@ impl Database {
             return tx.rollback().await;
         }
 
+        let may_exist = job.kind == JobKind::Assemble;
+        if may_exist {
+            let sql = "DELETE FROM stored_recordings WHERE tenant = $1 AND recording_id = $2";
+            tx.execute(sql, &with_key(tenant, job.recording, [])).await?;
+            let keeping = NewJob::for_chunks(job.recording, JobKind::Quarantine, now_ms);
+            jobs::replace(&mut tx, tenant, vec![keeping]).await?;
+        }
+
         let record = RecordingRecord {
             recording: job.recording,
             call: UNKNOWN_CALL,
@@ -92,7 +101,7 @@ impl Database {
             started_at_ms: period_ms.start,
             ..RecordingRecord::default()
         };
-        let write = RecordingWrite { record: &record, teams: BTreeSet::new(), may_exist: false };
+        let write = RecordingWrite { record: &record, teams: BTreeSet::new(), may_exist };
         ingest::write_rows(&mut tx, tenant, &[write]).await?;
         let sql =
             "UPDATE stored_recordings SET state = 'quarantined', ended_at = $3, duration_ms = $4

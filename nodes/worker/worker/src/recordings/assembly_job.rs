@@ -24,6 +24,7 @@ use super::{
     file_writer::{self, WrittenFile},
     job_runner::{JobResult, retry_delay_ms},
     manifest_sync::{self, Synced},
+    quarantine,
     recording_store::StoredChunk,
 };
 
@@ -95,6 +96,13 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
     let chunks = listing.chunks(context).await?;
     if record.ended_at_ms == 0 {
         record.ended_at_ms = estimate_end(context, record.started_at_ms, &chunks).await?;
+        // Only the record of the end has the pauses, and says whether the customer refused consent.
+        let is_undecided =
+            record.call != UNKNOWN_CALL && input.current.is_none() && !chunks.is_empty();
+        if is_undecided && resources.database.has_quarantine() {
+            let period_ms = record.started_at_ms..record.ended_at_ms;
+            return quarantine::enter(context, job, period_ms).await.map(Into::into);
+        }
     } else if may_be_uploading && !is_upload_complete(context, &chunks).await? {
         return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
     }

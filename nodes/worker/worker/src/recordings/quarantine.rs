@@ -3,6 +3,8 @@
 //! Only the record says whether the customer consented and what must be cut out, so the chunks are
 //! neither assembled nor deleted.
 
+use std::ops::Range;
+
 use futures::{StreamExt as _, stream};
 use history_db::recordings::{IndexEntry, IndexedRecording, Job, JobOutcome};
 use proto::v1::{QuarantineDecision, QuarantineOutcome};
@@ -70,7 +72,16 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobOutcome, 
     if Box::pin(adopt_from_store(context, &indexed, start_ms)).await? {
         return Ok(JobOutcome::Done);
     }
-    database.quarantine_audio(job, start_ms..end_ms, context.now_ms()).await?;
+    enter(context, job, start_ms..end_ms).await
+}
+
+/// Puts a job's audio in quarantine.
+pub(super) async fn enter(
+    context: &TaskContext,
+    job: &Job,
+    period_ms: Range<u64>,
+) -> Result<JobOutcome, RecordingError> {
+    context.resources.database.quarantine_audio(job, period_ms, context.now_ms()).await?;
     let recording = format!("{:016x}", job.recording);
     tracing::warn!(recording, "found audio without a record; see `cordctl recording quarantine`");
     Ok(wait(job, DAY_MS))

@@ -144,7 +144,8 @@ async fn recording_without_a_reported_end_stops_at_its_last_chunk() {
             assert_eq!(tenant.get(1).await.state(), RecordingState::Recording);
         }
         tenant.wait(&worker, 31 * MINUTE_MS).await;
-        assert!(tenant.get(1).await.error.contains("was not reported"));
+        assert_eq!(tenant.decide(&worker, quarantine::release(1)).await, "");
+        tenant.wait(&worker, MINUTE_MS).await;
         assert_eq!(tenant.play(&worker, 1).await, [true, true]);
 
         // The record was only late.

@@ -25,13 +25,17 @@ impl Tenant {
     }
 
     /// Returns the reason for a refusal, or nothing.
-    async fn decide(&self, worker: &RecordingArchive, decision: QuarantineDecision) -> String {
+    pub(super) async fn decide(
+        &self,
+        worker: &RecordingArchive,
+        decision: QuarantineDecision,
+    ) -> String {
         let outcome = self.run(worker, Operation::ResolveQuarantine(decision)).await.quarantine;
         outcome.expect("the result has it").refused.pop().unwrap_or_default().reason
     }
 }
 
-fn release(id: u64) -> QuarantineDecision {
+pub(super) fn release(id: u64) -> QuarantineDecision {
     QuarantineDecision { ids: vec![id], ..QuarantineDecision::default() }
 }
 
@@ -69,6 +73,32 @@ async fn audio_is_kept_and_cannot_be_played_until_an_admin_decides() {
         tenant.wait(&worker, MINUTE_MS).await;
         assert_eq!(tenant.play(&worker, 1).await, [true; CHUNKS]);
         assert_eq!((tenant.listed(false).await, tenant.objects()), (vec![1], (3, 1)));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn audio_that_lacks_only_the_record_of_its_end_waits_too() {
+    on_both_engines(async |new_tenant| {
+        let mut tenant = new_tenant();
+        let worker = tenant.worker();
+        let calls = [1, 2, 3].map(|id| tenant.call_without_record(id));
+        for call in &calls {
+            tenant.report(call.start()).await;
+        }
+        tenant.set_hold(&worker, 1, "case 1").await;
+        tenant.wait(&worker, 9 * DAY_MS).await;
+        assert_eq!((tenant.listed(true).await, tenant.ready_events().await), (vec![1, 2, 3], 0));
+        assert!(tenant.decide(&worker, delete(1)).await.contains("case 1"));
+
+        let [late, refused, _] = calls;
+        tenant.report(late.end).await;
+        tenant.report(RecordingRecord { discard: true, ..refused.end }).await;
+        assert_eq!(tenant.decide(&worker, release(3)).await, "");
+        tenant.wait(&worker, HOUR_MS).await;
+        assert_eq!((tenant.listed(true).await, tenant.listed(false).await), (vec![], vec![1, 3]));
+        assert_eq!(tenant.get(1).await.call_id, 1);
+        assert_eq!(tenant.play(&worker, 3).await, [true; CHUNKS]);
     })
     .await;
 }
@@ -176,6 +206,11 @@ async fn audio_waits_for_the_upgrade_to_finish() {
     tenant.find_strays(&worker).await;
     tenant.wait(&worker, 10 * DAY_MS).await;
     assert_eq!((tenant.count("recordings").await, tenant.objects()), (0, (3, 0)));
+
+    let without_end = tenant.call_without_record(2);
+    tenant.report(without_end.start()).await;
+    tenant.wait(&worker, 2 * HOUR_MS).await;
+    assert!(tenant.get(2).await.error.contains("was not reported"));
 
     tenant.db.set_cluster_version(16);
     tenant.wait(&worker, 2 * DAY_MS).await;
