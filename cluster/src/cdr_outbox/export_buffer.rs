@@ -6,7 +6,7 @@ use std::{
     sync::{MutexGuard, PoisonError},
 };
 
-use super::{CdrOutbox, PSEUDO_SHARD_MIN};
+use super::{CdrOutbox, PSEUDO_SHARD_MIN, low_disk_space::LOW_SPACE_PRUNE_DIVISOR};
 use crate::disk_space::DiskSpace;
 
 /// The disk space to allow for one record, including its index and the database's overhead.
@@ -30,6 +30,17 @@ pub struct OutboxUsage {
     pub room: u64,
     /// The records that were added since it was opened.
     pub added: u64,
+}
+
+impl OutboxUsage {
+    /// Returns how many more records fit in before one of the `unexported` ones is deleted. The exported
+    /// records make way first.
+    #[must_use]
+    pub fn room_beside(self, unexported: u64) -> u64 {
+        let when_low = self.stored + self.room;
+        let kept = when_low - when_low / LOW_SPACE_PRUNE_DIVISOR;
+        self.room.max(kept.saturating_sub(unexported))
+    }
 }
 
 impl CdrOutbox {

@@ -12,7 +12,7 @@ use crate::disk_space::DiskSpace;
 const PRUNE_BATCH_MIN: u64 = 1_000;
 /// When disk space becomes low, the number of stored records is divided by this value to decide how
 /// many to delete. A value of 4 deletes a quarter of them.
-const LOW_SPACE_PRUNE_DIVISOR: u64 = 4;
+pub(super) const LOW_SPACE_PRUNE_DIVISOR: u64 = 4;
 /// Interval between checks of free disk space. Heavy write traffic triggers extra checks.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -81,8 +81,7 @@ mod tests {
     use super::*;
     use crate::cdr_outbox::{CdrOutboxLimits, TaggedOutboxRecord};
 
-    #[test]
-    fn a_large_outbox_is_pruned_in_bounded_steps() {
+    fn on_full_disk() -> (tempfile::TempDir, CdrOutbox) {
         let folder = tempfile::tempdir().expect("the temporary directory is created");
         let limits = CdrOutboxLimits {
             disk_space: |_| Ok(DiskSpace { size: 100, free: 1 }),
@@ -90,24 +89,25 @@ mod tests {
         };
         let outbox =
             CdrOutbox::open(&folder.path().join("outbox"), limits).expect("the storage opens");
+        (folder, outbox)
+    }
+
+    #[test]
+    fn a_large_outbox_is_pruned_in_bounded_steps() {
+        let (_folder, outbox) = on_full_disk();
         let many = vec![TaggedOutboxRecord { tag: b"", record: b"." }; 10_000];
         for index in 0..30 {
             outbox.put(1, index, &many).expect("the records are stored");
         }
         let steps = [(); 3].map(|()| outbox.records_to_prune(0));
         assert_eq!(steps, [Some((1, 62_500)), Some((1, 12_500)), None]);
+        assert_eq!([200_000, 225_000].map(|it| outbox.usage().room_beside(it)), [25_000, 0]);
     }
 
     #[test]
     fn low_space_pruning_spreads_across_shards() {
         const SHARDS: u64 = 10;
-        let folder = tempfile::tempdir().expect("the temporary directory is created");
-        let limits = CdrOutboxLimits {
-            disk_space: |_| Ok(DiskSpace { size: 100, free: 1 }),
-            ..CdrOutboxLimits::default()
-        };
-        let outbox =
-            CdrOutbox::open(&folder.path().join("outbox"), limits).expect("the storage opens");
+        let (_folder, outbox) = on_full_disk();
         let many = vec![TaggedOutboxRecord { tag: b"", record: b"." }; 100];
         for index in 0..SHARDS * 30 {
             outbox.put((index % SHARDS) as u32, index, &many).expect("the records are stored");

@@ -556,7 +556,7 @@ pub fn metrics_sample() -> String {
     metrics.dependencies.set(&dependencies.collect::<Vec<_>>());
     let provider = proto::v1::SmsProviderStatus { name: "carrier".into(), ..Default::default() };
     metrics.sms.set_provider(TenantName::DEFAULT, &provider);
-    metrics.sms.set_spools(&[(TenantName::DEFAULT.into_owned(), 0)]);
+    metrics.sms.set_spools(&[(TenantName::DEFAULT.into_owned(), Default::default())]);
     metrics
         .webhooks
         .set(&[proto::v1::WebhookStatus { name: "crm".into(), ..Default::default() }], 0);

@@ -7,7 +7,7 @@ use api_types::{
     worker_tasks::{WorkerTask as _, sms},
 };
 use futures::future::join_all;
-use proto::v1::{SmsOperation, SmsTask, document};
+use proto::v1::{SmsOperation, SmsSpoolSize, SmsTask, document};
 
 use crate::{directory::Directory, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
 
@@ -18,7 +18,7 @@ pub async fn count(
     shards: &ShardRouter,
     dispatcher: &TaskDispatcher,
     only: Option<TenantName<&str>>,
-) -> Vec<(TenantName, u64)> {
+) -> Vec<(TenantName, SmsSpoolSize)> {
     let tenants = shards.queries().read_local_directory(tenants_with_http_providers).await;
     let mut counts = Vec::new();
     for tenant in tenants.unwrap_or_default() {

@@ -208,8 +208,10 @@ impl HistoryExport {
         let refused_workers = self.dispatcher.refused_database_workers();
         let usage = self.records.usage();
         let backlogs = exporters.shards.values().map(|it| it.progress.borrow().backlog.records);
-        let percent = backlogs.sum::<u64>() * 100 / (usage.stored + usage.room).max(1);
-        let time_left = forecast.time_left(Instant::now(), usage.room, usage.added);
+        let unexported: u64 = backlogs.sum();
+        let room = usage.room_beside(unexported);
+        let percent = unexported * 100 / (unexported + room).max(1);
+        let time_left = forecast.time_left(Instant::now(), room, usage.added);
         let mut status = HistoryExportStatus {
             buffer_percent: percent.min(100) as u32,
             buffer_left_ms: time_left.and_then(|left| left.as_millis().try_into().ok()),

@@ -5452,6 +5452,7 @@ export interface Status {
   time_zone: string;
   faults: string[];
   sms_waiting: number;
+  sms_spool_left_ms?: number;
   spool_left_ms?: number;
   losses: DataLoss[];
 }

@@ -365,7 +365,7 @@ pub mod sms {
         DeliverSpool(SmsSpoolDelivery) -> (kind.HasMore: bool)
             => REQUEST.capability(WorkerCapability::Recordings).timeout_s(120);
         // `cordctl status` must not wait long for a worker that hangs.
-        CountSpool(bool) -> (kind.Spooled: u64) => SPOOL.timeout_s(1);
+        CountSpool(bool) -> (kind.Spooled: SmsSpoolSize) => SPOOL.timeout_s(1);
         SearchSpool(NumberSearch) -> (kind.Found: FoundCalls) => SPOOL.timeout_s(600);
         EraseSpool(FoundCalls) -> () => SPOOL.timeout_s(600);
     }

@@ -90,7 +90,9 @@ impl Installation {
     pub(super) fn wait_until_spool_has(&self, count: u64) -> anyhow::Result<()> {
         wait_for_recovery(&format!("{count} SMS wait"), || {
             let status = self.centre.cluster.query(&["status"]).ok()?;
-            (status["sms_waiting"].as_u64().unwrap_or(0) == count).then_some(())
+            (status["sms_waiting"].as_u64().unwrap_or(0) == count
+                && status["sms_spool_left_ms"].is_u64() == (count > 0))
+                .then_some(())
         })
     }
 }

@@ -101,8 +101,9 @@ impl admin_server::Admin for AdminService {
         overview.status.time_zone = zone.unwrap_or_default();
         overview.status.has_no_worker = !self.dispatcher.has_worker();
         let spools =
-            node::spooled_sms::count(&self.querier.shards, &self.dispatcher, scope.tenant());
-        let waiting: u64 = spools.await.iter().map(|(_, count)| count).sum();
+            node::spooled_sms::count(&self.querier.shards, &self.dispatcher, scope.tenant()).await;
+        overview.status.sms_spool_left_ms = spools.iter().filter_map(|(_, it)| it.left_ms).min();
+        let waiting: u64 = spools.iter().map(|(_, it)| it.callbacks).sum();
         overview.status.sms_waiting = u32::try_from(waiting).unwrap_or(u32::MAX);
         let with_errors = may_see_dependency_errors(&request);
         if let Some(history) = overview.status.history.as_mut().filter(|it| !it.error.is_empty())

@@ -62,11 +62,11 @@ impl SmsMetrics {
     }
 
     /// Replaces the sizes of the tenants' spools.
-    pub fn set_spools(&self, sizes: &[(TenantName, u64)]) {
+    pub fn set_spools(&self, sizes: &[(TenantName, proto::v1::SmsSpoolSize)]) {
         self.spooled.clear();
         for (tenant, size) in sizes {
             let label = [("tenant_name", tenant.display_name().to_owned())];
-            self.spooled.get_or_create_owned(&label).set(gauge_value(*size));
+            self.spooled.get_or_create_owned(&label).set(gauge_value(size.callbacks));
         }
     }
 

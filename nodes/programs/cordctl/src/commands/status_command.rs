@@ -56,7 +56,8 @@ use crate::{
 ///   Each entry has the `source`, `what` it lost, the `amount`, `from_ms`, `until_ms` and `tenant`.
 ///
 /// - `sms_waiting`: Present only if inbound SMS or delivery receipts wait in the recording store for
-///   the history database. It is their number.
+///   the history database. It is their number, and `sms_spool_left_ms` is the time until their spool
+///   is full.
 ///
 /// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
 ///   the `nodes` that have quarantined it and the `command` that panicked.
@@ -98,7 +99,7 @@ impl_to_json! { Status as it =>
     cluster, config_version, nodes_up, nodes_total, shards_led, shards_total, gateways_up,
     gateways_total, calls_waiting, calls_in_line = it.calls_waiting, calls_talking, agents_ready,
     agents_total, at_ms, answered_by, has_no_worker: OmitEmpty, history: OmitEmpty,
-    sms_waiting: OmitEmpty,
+    sms_waiting: OmitEmpty, sms_spool_left_ms: OmitEmpty,
     quarantined_tenants: OmitEmpty, dependencies: OmitEmpty, faults: OmitEmpty, spool_left_ms,
     losses: OmitEmpty,
 }
@@ -220,6 +221,9 @@ pub(crate) async fn show(
         if status.sms_waiting > 0 {
             let waiting = format!("{} waiting for the history database", status.sms_waiting);
             page.pairs([("inbound SMS", text_cell(waiting))]);
+            page.pairs(
+                status.sms_spool_left_ms.map(|ms| ("SMS spool", text_cell(describe_time_left(ms)))),
+            );
         }
         if status.has_no_worker {
             page.pairs([("warning", text_cell(NO_WORKER_WARNING))]);

@@ -17,13 +17,13 @@ use history_db::{
     sms::Delivery,
 };
 use proto::v1::{
-    ErasedCall, FoundCalls, NumberSearch, SmsInbound, SmsSpoolDelivery, SpooledSms, TaskFailure,
-    spooled_sms::Kind,
+    ErasedCall, FoundCalls, NumberSearch, SmsInbound, SmsSpoolDelivery, SmsSpoolSize, SpooledSms,
+    TaskFailure, spooled_sms::Kind,
 };
 use tokio::{task::JoinHandle, time::timeout};
 
 use super::receiver::{Receiver, temporary};
-use crate::history_tasks::database_failure;
+use crate::history_tasks::{database_failure, now_ms};
 
 pub(super) const HAS_BACKLOG: &str = "earlier SMS are waiting in the spool";
 /// The most callbacks in one tenant's spool, which keeps a listing within its time limit.
@@ -38,6 +38,9 @@ const FUTURE_MS_MAX: u64 = 120_000;
 const LISTING_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a count waits for its listing, before it returns the last known size.
 const COUNT_TIMEOUT: Duration = Duration::from_millis(700);
+/// The period over which the rate of callbacks is averaged.
+const RATE_WINDOW_MS: u64 = 600_000;
+const MINUTE_MS: u64 = 60_000;
 
 /// What this worker knows about the size of each tenant's spool.
 #[derive(Clone, Default)]
@@ -46,6 +49,7 @@ pub(super) struct SpoolSizes(Arc<Mutex<HashMap<TenantName, SpoolSize>>>);
 #[derive(Clone, Copy, Default)]
 struct SpoolSize {
     callbacks: u64,
+    left_ms: Option<u64>,
     listed_at: Option<Instant>,
     is_listing: bool,
 }
@@ -60,7 +64,8 @@ impl SpoolSizes {
     ) -> Result<(), Error> {
         let known = self.update(tenant, |size| *size);
         let is_fresh = known.listed_at.is_some_and(|at| at.elapsed() < LISTING_INTERVAL);
-        let callbacks = if is_fresh { known.callbacks } else { self.count(store, tenant).await };
+        let callbacks =
+            if is_fresh { known.callbacks } else { self.count(store, tenant).await.callbacks };
         if callbacks >= CALLBACKS_MAX {
             return Err(Error::RecordingStore(format!(
                 "the SMS spool is full with {CALLBACKS_MAX} callbacks; restore the history database"
@@ -73,12 +78,15 @@ impl SpoolSizes {
     }
 
     /// Returns the size of a spool. That of a large one comes from the previous listing.
-    pub(super) async fn count(&self, store: &MessageStore, tenant: &TenantName) -> u64 {
+    pub(super) async fn count(&self, store: &MessageStore, tenant: &TenantName) -> SmsSpoolSize {
         let was_listing = self.update(tenant, |size| std::mem::replace(&mut size.is_listing, true));
         if !was_listing {
             let _ = timeout(COUNT_TIMEOUT, self.start_listing(store.clone(), tenant.clone())).await;
         }
-        self.update(tenant, |size| size.callbacks)
+        self.update(tenant, |size| SmsSpoolSize {
+            callbacks: size.callbacks,
+            left_ms: size.left_ms,
+        })
     }
 
     fn start_listing(&self, store: MessageStore, tenant: TenantName) -> JoinHandle<()> {
@@ -86,8 +94,12 @@ impl SpoolSizes {
         tokio::spawn(async move {
             let keys = store.list_spooled_sms(tenant.as_ref()).await;
             sizes.update(&tenant, |size| {
-                let callbacks = keys.map_or(size.callbacks, |keys| keys.len() as u64);
-                *size = SpoolSize { callbacks, listed_at: Some(Instant::now()), is_listing: false };
+                if let Ok(keys) = keys {
+                    size.callbacks = keys.len() as u64;
+                    size.left_ms = time_left_ms(&keys, now_ms());
+                }
+                size.listed_at = Some(Instant::now());
+                size.is_listing = false;
             });
         })
     }
@@ -96,6 +108,15 @@ impl SpoolSizes {
         let mut sizes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         change(sizes.entry(tenant.clone()).or_default())
     }
+}
+
+/// Returns how long a spool has room. As in the alert, a slower rate counts as one callback a minute.
+fn time_left_ms(keys: &[SpoolKey], now_ms: u64) -> Option<u64> {
+    let age_ms = |key: &SpoolKey| now_ms.saturating_sub(key.received_at_ms);
+    let window_ms = age_ms(keys.first()?).clamp(MINUTE_MS, RATE_WINDOW_MS);
+    let recent = keys.iter().filter(|key| age_ms(key) <= window_ms).count() as u64;
+    let room = CALLBACKS_MAX.saturating_sub(keys.len() as u64);
+    Some(room * window_ms / recent.max(window_ms / MINUTE_MS))
 }
 
 /// Closes a receiver's inboxes unless the spool is known to be empty, so that no message overtakes
@@ -215,6 +236,13 @@ mod tests {
         SpooledSms { id, received_at_ms, kind: Some(Kind::Message(message)) }
     }
 
+    #[test]
+    fn forecast_follows_the_recent_rate() {
+        let keys: Vec<_> = (0..100).map(|id| SpoolKey { received_at_ms: id * 2_000, id }).collect();
+        assert_eq!(time_left_ms(&keys, 200_000), Some(20 * 2_000));
+        assert_eq!(time_left_ms(&keys, 60 * MINUTE_MS), Some(20 * MINUTE_MS));
+    }
+
     #[tokio::test]
     async fn full_spool_of_eight_hours_is_delivered_once_despite_faults_and_locks() {
         let file = TestDatabase::sqlite();
@@ -244,7 +272,7 @@ mod tests {
         }
 
         assert_eq!(Box::pin(deliver(&receiver, SmsSpoolDelivery::default())).await, Ok(false));
-        assert_eq!(sizes.count(&store, &tenant).await, 0);
+        assert_eq!(sizes.count(&store, &tenant).await, SmsSpoolSize::default());
         let expected: Vec<String> = (1..=CALLBACKS_MAX).map(|id| id.to_string()).collect();
         for sql in [
             "SELECT text FROM sms_messages ORDER BY position",

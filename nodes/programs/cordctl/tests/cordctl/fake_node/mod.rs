@@ -124,6 +124,7 @@ impl Admin for FakeNode {
             answered_by: "n1".to_owned(),
             has_no_worker: false,
             sms_waiting: 0,
+            sms_spool_left_ms: None,
             history: None,
             quarantined_tenants: Vec::new(),
             dependencies: Vec::new(),
