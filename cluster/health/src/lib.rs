@@ -15,6 +15,7 @@ mod generated_files;
 mod kinds;
 mod observation;
 mod states;
+pub mod store_markers;
 mod tracker;
 mod usability;
 

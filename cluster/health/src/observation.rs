@@ -22,6 +22,8 @@ pub(crate) enum Outcome<'a> {
     /// A part of the dependency has failed with this error, and the rest works.
     PartialFailure(&'a str),
     Failure(&'a str),
+    /// A check has shown why this is the wrong system, or that it is the right one.
+    Mismatch(Option<&'a str>),
 }
 
 /// The observation of a dependency, with the recent outcomes from which it is derived.
@@ -30,6 +32,7 @@ pub(crate) struct UseHistory {
     observation: DependencyObservation,
     /// One bit for each of the last 32 uses, which is set for a failure. The lowest is the latest.
     failures: u32,
+    pub(crate) mismatch: Option<String>,
 }
 
 impl UseHistory {
@@ -40,7 +43,7 @@ impl UseHistory {
             name: dependency.name.clone(),
             ..DependencyObservation::default()
         };
-        Self { observation, failures: 0 }
+        Self { observation, failures: 0, mismatch: None }
     }
 
     pub(crate) const fn observation(&self) -> &DependencyObservation {
@@ -49,6 +52,14 @@ impl UseHistory {
 
     pub(crate) fn record(&mut self, outcome: Outcome<'_>, now_ms: u64) {
         debug_assert!(now_ms > 0, "a time of 0 means never");
+        if let Outcome::Mismatch(cause) = outcome {
+            if cause.is_none() && self.mismatch.is_none() {
+                return;
+            }
+            self.mismatch = cause.map(str::to_owned);
+        }
+        let outcome = self.mismatch.as_deref().map_or(outcome, Outcome::Failure);
+
         let observation = &mut self.observation;
         if now_ms.saturating_sub(observation.failed_at_ms) >= INTERMITTENT_FAILURE_TTL_MS {
             self.failures = 0;

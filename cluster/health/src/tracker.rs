@@ -34,6 +34,7 @@ pub struct HealthTracker(Arc<TrackerState>);
 struct TrackerState {
     started: Instant,
     histories: Mutex<BTreeMap<Dependency, UseHistory>>,
+    store_markers: watch::Sender<Vec<String>>,
     /// Signals a change that should not wait for the next regular report.
     changes: watch::Sender<()>,
 }
@@ -55,6 +56,7 @@ impl Default for HealthTracker {
         Self(Arc::new(TrackerState {
             started: Instant::now(),
             histories: Mutex::default(),
+            store_markers: watch::Sender::default(),
             changes: watch::Sender::new(()),
         }))
     }
@@ -81,6 +83,25 @@ impl HealthTracker {
         self.update(dependency, Some(Outcome::PartialFailure(error)));
     }
 
+    /// Records why the process reaches the wrong system, or that it does not. Until then, each use of the
+    /// wrong system counts as failed.
+    pub fn record_mismatch(&self, dependency: Dependency, cause: Option<&str>) {
+        self.update(dependency, Some(Outcome::Mismatch(cause)));
+    }
+
+    /// Returns why the process reaches the wrong system, if it does.
+    #[must_use]
+    pub fn mismatch(&self, dependency: &Dependency) -> Option<String> {
+        self.histories().get(dependency)?.mismatch.clone()
+    }
+
+    /// Adds the [markers](crate::store_markers) of a worker's stores to its reports.
+    pub fn set_store_markers(&self, markers: &[String]) {
+        if self.0.store_markers.send_replace(markers.to_vec()) != markers {
+            self.request_report();
+        }
+    }
+
     /// Begins a use that counts as failed if it is cancelled after `threshold`.
     pub fn watch_timeout(&self, dependency: Dependency, threshold: Duration) -> TimeoutGuard<'_> {
         let dependency = Some(dependency);
@@ -102,7 +123,13 @@ impl HealthTracker {
     pub fn report(&self) -> DependencyReport {
         let histories = self.histories();
         let observations = histories.values().map(|it| it.observation().clone()).collect();
-        DependencyReport { process: String::new(), at_ms: self.now_ms(), observations }
+        let store_markers = self.0.store_markers.borrow().clone();
+        DependencyReport {
+            process: String::new(),
+            at_ms: self.now_ms(),
+            observations,
+            store_markers,
+        }
     }
 
     /// Returns a future that completes when the next report is due. It notices every change after

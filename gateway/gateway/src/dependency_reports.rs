@@ -121,6 +121,8 @@ impl DependencyReporter {
             return;
         };
         let faults = &self.status.metrics.faults;
+        let markers = replies.iter().flat_map(|reply| &reply.store_markers);
+        faults.store_markers.send_replace(health::store_markers::oldest(markers));
         let should_probe = replies.iter().any(|reply| reply.should_probe_store);
         if should_probe {
             faults.store_probe.notify_one();

@@ -7,7 +7,7 @@ use std::{
 };
 
 use proto::v1::GatewayFault;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 /// The Request-URI with which a gateway asks another whether it has the nodes.
 pub(crate) const PEER_CHECK_URI: &str = "sip:has-nodes@cordboard.invalid";
@@ -22,6 +22,8 @@ pub(crate) struct OwnFaults {
     pub(crate) is_store_unproven: AtomicBool,
     /// Asks the uploader to try the recording store.
     pub(crate) store_probe: Notify,
+    /// The markers of the workers' stores. Each report to the nodes renews them.
+    pub(crate) store_markers: watch::Sender<Vec<String>>,
 }
 
 impl OwnFaults {

@@ -4,9 +4,10 @@
 //! uploads of its own, so that a backlog never delays the calls in progress. The spool takes the chunks
 //! of a shared object one by one, so late audio arrives in its recording's folder, where workers look.
 
+mod store_checks;
+
 use std::{
     collections::HashMap,
-    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     pin::pin,
     sync::{
         Arc,
@@ -17,17 +18,11 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::join_all;
-use health::{
-    DependencyKind,
-    checks::{probe_name, probe_path},
-};
+use health::DependencyKind;
 use media::RecordingId;
 use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
-use proto::v1::{GatewayFault, StoreProbe};
-use tokio::{
-    sync::Semaphore,
-    time::{sleep, timeout},
-};
+use proto::v1::GatewayFault;
+use tokio::time::{sleep, timeout};
 
 use super::{
     chunk_queue::EncryptedChunk,
@@ -50,9 +45,6 @@ const SPOOL_UPLOADS_MAX: usize = 8;
 /// chunk, one shared object and one spooled chunk at a time, until an upload succeeds.
 const FAILURES_MAX: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum number of probes that wait for the store. A write to a folder cannot be cancelled.
-const PROBES_MAX: usize = 4;
 
 pub(super) struct Uploader {
     store: Arc<dyn ObjectStore>,
@@ -242,39 +234,6 @@ impl Uploader {
             );
         }
         false
-    }
-
-    /// Checks the spool, and probes the store when the nodes ask for that, while the thread runs.
-    pub(super) async fn run_checks(self: Arc<Self>, gateway: String) {
-        // A gateway may not delete, so it always writes the same object.
-        let id = BuildHasherDefault::<DefaultHasher>::default().hash_one(gateway);
-        let probe = StoreProbe { created_s: 0, id, is_from_gateway: true };
-        let slots = Arc::new(Semaphore::new(PROBES_MAX));
-        let probing = async {
-            loop {
-                self.metrics.faults.store_probe.notified().await;
-                let store = DependencyKind::RecordingStore.single();
-                let writing = self.write_probe(&probe, Arc::clone(&slots));
-                match health::checks::within(PROBE_TIMEOUT, writing).await {
-                    Ok(()) => self.metrics.health.record_success(store),
-                    Err(error) => self.metrics.health.record_failure(store, &error),
-                }
-            }
-        };
-        tokio::join!(self.spool.run_checks(), probing);
-    }
-
-    async fn write_probe(&self, probe: &StoreProbe, slots: Arc<Semaphore>) -> Result<(), String> {
-        let slot = slots.acquire_owned().await;
-        let store = Arc::clone(&self.store);
-        let path = self.path(&probe_path(probe));
-        let contents = probe_name(probe);
-        let writing = tokio::spawn(async move {
-            let _slot = slot;
-            store.put(&path, contents.into()).await
-        });
-        let written = writing.await.map_err(|error| error.to_string())?;
-        written.map(drop).map_err(|error| mtls::describe_transport_error(&error))
     }
 
     fn path(&self, name: &str) -> Path {

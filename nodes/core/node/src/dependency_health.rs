@@ -78,13 +78,14 @@ impl DependencyHealth {
     pub(crate) fn store(&self, mut report: DependencyReport) -> ReportDependenciesReply {
         report.observations.truncate(DEPENDENCIES_MAX);
         let report = health::to_local_clock(report, now_ms());
+        let store_markers = self.dispatcher.store_markers();
 
         let mut reports = self.current_reports();
         let reply = gateway_comparison::compare(&report, reports.values().map(Arc::as_ref));
         if reports.len() < REPORTS_MAX || reports.contains_key(&report.process) {
             reports.insert(report.process.clone(), Arc::new(report));
         }
-        reply
+        ReportDependenciesReply { store_markers, ..reply }
     }
 
     /// Returns the status of the dependencies that a tenant may see, or else of all, worst first.

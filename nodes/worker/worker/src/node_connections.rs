@@ -151,6 +151,8 @@ impl NodeConnections {
         let mut combined = ClusterNodes::default();
         for nodes in self.streams.borrow().values() {
             combined.working_dependencies.extend_from_slice(&nodes.working_dependencies);
+            combined.store_markers.extend_from_slice(&nodes.store_markers);
+            combined.sender.clone_from(&nodes.sender);
             if combined.language.is_empty() {
                 combined.language.clone_from(&nodes.language);
             }
@@ -297,7 +299,8 @@ impl HealthEndpointSource for NodeConnections {
         }
 
         let working = self.other_workers().working_dependencies;
-        match working.iter().find_map(|dependency| self.executor.own_fault(dependency)) {
+        let fault = working.iter().find_map(|dependency| self.executor.own_fault(dependency));
+        match self.executor.wrong_store().or(fault) {
             Some(fault) => Err(fault + "\n"),
             None => Ok("ready\n".to_owned()),
         }

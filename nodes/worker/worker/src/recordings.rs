@@ -121,6 +121,21 @@ impl RecordingArchive {
         Ok(())
     }
 
+    /// Returns the markers of this worker's stores, and writes those that are missing.
+    pub(crate) async fn own_store_markers(&self, database_id: &str) -> Result<Vec<String>, String> {
+        let markers = self.resources.store.own_markers(database_id).await;
+        markers.map_err(|error| mtls::describe_transport_error(&error))
+    }
+
+    /// Returns one of the markers that this worker's stores lack.
+    pub(crate) async fn missing_store_marker(
+        &self,
+        markers: &[String],
+    ) -> Result<Option<String>, String> {
+        let missing = self.resources.store.missing_marker(markers).await;
+        missing.map_err(|error| mtls::describe_transport_error(&error))
+    }
+
     pub(crate) async fn run(
         &self,
         mut task: RecordingTask,

@@ -5,6 +5,7 @@ mod doctor_checks;
 mod job_host;
 mod readiness;
 mod report_throttle;
+mod store_identity;
 
 use std::{
     collections::BTreeMap,

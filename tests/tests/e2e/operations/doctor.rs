@@ -197,6 +197,7 @@ fn process_with_another_store_key_database_or_clock_is_named() -> anyhow::Result
     let checks = expect_findings(
         &cluster,
         &[
+            "warning process gateway g2",
             "warning process gateway g3",
             "failed clock gateway g4",
             expiring,

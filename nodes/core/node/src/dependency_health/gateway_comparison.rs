@@ -82,6 +82,7 @@ mod tests {
             process: process.to_owned(),
             at_ms: 100_000,
             observations: vec![observation],
+            ..Default::default()
         }
     }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use health::{DependencyKind, Usability};
+use health::{DependencyKind, Usability, store_markers};
 use proto::v1::{
     ClusterNodes, DependencyObservation, TaskPriority, WorkerCapability, WorkingDependency,
 };
@@ -35,6 +35,11 @@ pub(super) struct Rank {
 impl TaskDispatcher {
     pub(crate) fn set_worker_requirements(&self, requirements: WorkerRequirements) {
         self.state().requirements = requirements;
+    }
+
+    /// Returns the markers of the cluster's recording store.
+    pub(crate) fn store_markers(&self) -> Vec<String> {
+        self.state().store_markers()
     }
 }
 
@@ -72,11 +77,19 @@ impl WorkerStreamHandle {
             name: name.to_owned(),
         });
         let language = state.requirements.language.clone();
-        ClusterNodes { working_dependencies: working.collect(), language, ..nodes }
+        let store_markers = state.store_markers();
+        ClusterNodes { working_dependencies: working.collect(), language, store_markers, ..nodes }
     }
 }
 
 impl TaskDispatcherState {
+    fn store_markers(&self) -> Vec<String> {
+        let has_database =
+            |it: &&WorkerStream| it.database.as_ref().is_some_and(|it| self.is_attached(it));
+        let streams = self.streams.values().filter(has_database);
+        store_markers::oldest(streams.flat_map(|it| &it.dependencies.store_markers))
+    }
+
     fn working_for_others(&self, own: &WorkerStream) -> BTreeSet<(DependencyKind, &str)> {
         let now_ms = now_ms();
         let mut working = BTreeSet::new();

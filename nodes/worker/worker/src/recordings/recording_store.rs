@@ -2,6 +2,7 @@
 
 mod chunks;
 mod location;
+mod markers;
 mod message_objects;
 mod probes;
 mod shared_objects;

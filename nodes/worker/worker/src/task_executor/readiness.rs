@@ -70,7 +70,11 @@ impl TaskExecutor {
             (!is_checked_elsewhere).then(|| kind.named(&it.name))
         });
         let probing = join_all(declared.map(|it| self.probe_until_working(it, announced)));
-        tokio::join!(probing, self.check_needed_master_keys(announced));
+        tokio::join!(
+            probing,
+            self.check_needed_master_keys(announced),
+            self.follow_store_markers(announced)
+        );
     }
 
     async fn probe_until_working(
@@ -83,10 +87,14 @@ impl TaskExecutor {
         while let Some((observation, usability)) = self.observation(*kind, name) {
             // A request to an engine may be billed, and failed logins may lock a mail account. Only
             // the stores are therefore probed without another worker to compare with.
-            let ClusterNodes { working_dependencies, language, .. } = announced();
+            let nodes = announced();
             let is_same = |it: &WorkingDependency| it.kind == observation.kind && it.name == *name;
-            let is_wanted = working_dependencies.iter().any(is_same)
-                || matches!(kind, DependencyKind::RecordingStore | DependencyKind::VoicemailStore);
+            let is_wanted = match kind {
+                DependencyKind::VoicemailStore => true,
+                // Only a node can say which store is the right one.
+                DependencyKind::RecordingStore => !nodes.sender.is_empty(),
+                _ => nodes.working_dependencies.iter().any(is_same),
+            };
             if usability == Usability::Working || !is_wanted {
                 interval = PROBE_INTERVAL_MIN;
                 sleep(interval).await;
@@ -94,7 +102,7 @@ impl TaskExecutor {
             }
 
             let has_failed = observation.failing_since_ms != 0;
-            let probing = Box::pin(self.probe(&dependency, has_failed, &language));
+            let probing = Box::pin(self.probe(&dependency, has_failed, &nodes));
             match within(CHECK_TIMEOUT, probing).await {
                 Ok(()) => self.metrics.health.record_success(dependency.clone()),
                 Err(error) => self.metrics.health.record_failure(dependency.clone(), &error),
@@ -110,7 +118,7 @@ impl TaskExecutor {
         &self,
         dependency: &Dependency,
         has_failed: bool,
-        language: &str,
+        nodes: &ClusterNodes,
     ) -> Result<(), String> {
         let now_us = system_time_us();
         let object =
@@ -119,7 +127,8 @@ impl TaskExecutor {
 
         match (dependency.kind, &self.recordings, &self.stt, &self.tts) {
             (DependencyKind::RecordingStore, Some(archive), ..) => {
-                archive.probe_store(object).await
+                archive.probe_store(object).await?;
+                self.compare_store(&nodes.store_markers).await
             }
             (DependencyKind::VoicemailStore, ..) => {
                 let probed = self.probe_voicemail_store(object).await;
@@ -130,7 +139,7 @@ impl TaskExecutor {
                 engine.probe(&dependency.name).await
             }
             (DependencyKind::TextToSpeech, .., Some(engine)) => {
-                let error = engine.synthesize(TTS_TEXT, language).await.err();
+                let error = engine.synthesize(TTS_TEXT, &nodes.language).await.err();
                 error.and_then(|error| engine_failure(engine, &error)).map_or(Ok(()), Err)
             }
             _ => Ok(()),

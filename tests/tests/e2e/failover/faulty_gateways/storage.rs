@@ -81,6 +81,20 @@ fn gateway_with_a_wrong_key_takes_only_emergency_calls_until_it_is_the_last() ->
 }
 
 #[test]
+fn gateway_with_another_store_stands_back_until_the_right_one_is_mounted() -> anyhow::Result<()> {
+    let mut it = Installation::start()?;
+    let [right, mount] = ["recordings", "mount"].map(|name| it.calls.cluster.dir().join(name));
+    it.restart(1, &[("CORDBOARD_RECORDING_STORE", &mount.to_string_lossy())])?;
+    it.check_left_to_peer("--recording-store is not the cluster's store")?;
+
+    wait_for("the folder is replaced", || {
+        let _ = fs::remove_dir_all(&mount);
+        std::os::unix::fs::symlink(&right, &mount).ok()
+    })?;
+    it.wait_until_both_serve()
+}
+
+#[test]
 #[ignore = "takes half a minute; `make nightly` runs it"]
 fn hung_store_is_a_fault_but_a_slow_one_is_not() -> anyhow::Result<()> {
     let mut it = Installation::start()?;

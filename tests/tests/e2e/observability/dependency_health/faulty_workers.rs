@@ -109,15 +109,20 @@ fn failing_worker_gets_no_such_work_until_it_recovers_or_all_fail() -> anyhow::R
     let refusing = StoppableServer::http(|_| Vec::new())?;
     refusing.respond_with(403);
 
-    let flag = "--recording-store=s3://recordings/acme";
-    let worker = start_worker(&mut installation, "w2", flag, &refusing)?;
-    wait_for_readiness(&worker, "the recording store")?;
-    wait_until_named(&installation, "recording_store", "w2")?;
-    for _ in 0..4 {
-        installation.cordctl(&["recording", "list"])?;
+    let other_store = installation.cluster.dir().join("other-store");
+    for (id, store, cause) in [
+        ("w2", "s3://recordings/acme", "the recording store"),
+        ("w4", &other_store.to_string_lossy(), "is not the cluster's store"),
+    ] {
+        let worker =
+            start_worker(&mut installation, id, &format!("--recording-store={store}"), &refusing)?;
+        wait_for_readiness(&worker, cause)?;
+        wait_until_named(&installation, "recording_store", id)?;
+        for _ in 0..4 {
+            installation.cordctl(&["recording", "list"])?;
+        }
+        ensure!(tasks(&worker, "recording")? == 0, "{store}");
     }
-    ensure!(tasks(&worker, "recording")? == 0);
-    drop(worker);
 
     // This worker has a password file of its own, which the test corrects.
     installation.use_once("smtp")?;

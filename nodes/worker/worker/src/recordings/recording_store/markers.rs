@@ -1,0 +1,58 @@
+//! Reads and writes the objects that identify the store. The caller sets the time limits.
+
+use futures::TryStreamExt as _;
+use health::store_markers;
+use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload, path::Path};
+
+use super::{Location, RecordingStore};
+
+impl RecordingStore {
+    /// Returns the oldest marker of each location, after writing one if there is none.
+    pub(in crate::recordings) async fn own_markers(
+        &self,
+        database_id: &str,
+    ) -> Result<Vec<String>, Error> {
+        let mut markers = Vec::new();
+        for is_chunk_store in [false, true] {
+            let Some(location) = self.marked_location(is_chunk_store) else { continue };
+            let folder = store_markers::folder(is_chunk_store, database_id);
+            let listing = location.objects.list(Some(&Path::from(folder.as_str())));
+            let found: Vec<ObjectMeta> = listing.try_collect().await?;
+            markers.extend(found.iter().map(|object| object.location.to_string()).min());
+
+            if found.is_empty() {
+                let marker = store_markers::new_path(
+                    &folder,
+                    history_db::clock::now_ms(),
+                    fastrand::u32(..),
+                );
+                location.objects.put(&Path::from(marker.as_str()), PutPayload::new()).await?;
+                markers.push(marker);
+            }
+        }
+        Ok(markers)
+    }
+
+    /// Returns a marker that its location lacks.
+    pub(in crate::recordings) async fn missing_marker(
+        &self,
+        markers: &[String],
+    ) -> Result<Option<String>, Error> {
+        for marker in markers {
+            // Workers get a chunk store one after another.
+            let Some(location) = self.marked_location(store_markers::is_in_chunk_store(marker))
+            else {
+                continue;
+            };
+            match location.objects.head(&Path::from(marker.as_str())).await {
+                Err(Error::NotFound { .. }) => return Ok(Some(marker.clone())),
+                found => found?,
+            };
+        }
+        Ok(None)
+    }
+
+    const fn marked_location(&self, is_chunk_store: bool) -> Option<&Location> {
+        if is_chunk_store { self.chunk_store.as_ref() } else { Some(&self.main) }
+    }
+}
