@@ -33,6 +33,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 const WAITING_CALLERS: usize = 4;
 /// They outlast a SIP transaction, because a call that has failed to move is ended only after that.
 const WAIT_MS_MIN: u64 = 40_000;
+/// What all of the centre's own numbers begin with.
+const CENTRE_PREFIX: &str = "+4930555";
 
 /// Returns the part of the day that is reserved for a fault and its repair.
 pub(crate) fn budget_ms(fault: Fault) -> u64 {
@@ -55,6 +57,10 @@ pub(crate) fn play(
     stage: &Stage<'_>,
     fault: Fault,
 ) -> anyhow::Result<()> {
+    if fault == Fault::RollingUpgrade && installation.transport != "udp" {
+        empty_first_gateway(installation)?;
+    }
+
     let ledger = stage.ledger;
     let began_ms = unix_ms();
     let is_repaired = AtomicBool::new(false);
@@ -156,11 +162,31 @@ fn remove_gateway(installation: &mut Installation, fault: Fault) -> anyhow::Resu
     Ok(format!("{id} had {legs} legs, and ended with {status}"))
 }
 
+/// Follows `docs/upgrade.md`, because a gateway of release 0.1.0 cannot take over the SBC's calls.
+fn empty_first_gateway(installation: &Installation) -> anyhow::Result<()> {
+    let first = GATEWAYS[0];
+    installation::set_gateway_enabled(first, &installation.transport, false)?;
+    retry("the gateway's inbound calls have ended", || {
+        let calls = installation.cluster.cordctl("call list")?;
+        let mut numbers = calls
+            .as_array()
+            .context("it is a list")?
+            .iter()
+            .filter(|call| call["gateway"] == first)
+            .filter_map(|call| call["number"].as_str());
+        ensure!(!numbers.any(|number| number.starts_with(CENTRE_PREFIX)), "{calls}");
+        Ok(())
+    })
+}
+
 fn restart_all(installation: &mut Installation) -> anyhow::Result<String> {
-    let Installation { site, cluster, .. } = installation;
+    let Installation { site, cluster, transport, .. } = installation;
     for id in PROCESSES {
         let status = site.machine(id).terminate()?;
         site.start(id)?;
+        if id == GATEWAYS[0] {
+            installation::set_gateway_enabled(id, transport, true)?;
+        }
         ensure!(status.success(), "{id} ended with {status}");
         cluster.wait_until_healthy(site)?;
         installation::wait_for_gateways()?;

@@ -29,7 +29,7 @@ pub(crate) use self::{
     database::Database,
     homes::Homes,
     prometheus::PROMETHEUS_PORT,
-    sbc::{CUSTOMERS_PORT, wait_for_gateways},
+    sbc::{CUSTOMERS_PORT, set_gateway_enabled, wait_for_gateways},
     services::Services,
 };
 use crate::options::Options;
@@ -44,6 +44,8 @@ pub(crate) struct Installation {
     pub(crate) database: Database,
     pub(crate) homes: Homes,
     pub(crate) site: Site,
+    /// The SIP transport between the SBC and the gateways.
+    pub(crate) transport: String,
 }
 
 /// The network and its machines.
@@ -68,7 +70,10 @@ impl Installation {
         sbc::start(&mut site, options)?;
         prometheus::start(&mut site, &options.rules)?;
         let homes = Homes::start(&mut site)?;
-        Ok((Self { cluster, database, homes, site }, services))
+        Ok((
+            Self { cluster, database, homes, site, transport: options.transport.clone() },
+            services,
+        ))
     }
 }
 

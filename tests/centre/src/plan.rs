@@ -99,22 +99,25 @@ fn selected_faults(options: &Options) -> Vec<Fault> {
         selected = Fault::value_variants().to_vec();
     }
     if options.former.is_some() {
-        selected.insert(selected.len().div_ceil(2), Fault::RollingUpgrade);
+        selected.insert(0, Fault::RollingUpgrade);
     }
     selected
 }
 
-/// Spreads the faults over the day, with equal pauses before, between and after them.
+/// Spreads the faults over the day, with equal pauses before, between and after them. An upgrade is in the
+/// middle of the day and before the others, which the earlier release would not survive.
 fn schedule(selected: &[Fault], length_ms: u64) -> anyhow::Result<Vec<(u64, Fault)>> {
-    let needed_ms: u64 = selected.iter().map(|fault| faults::budget_ms(*fault)).sum();
+    let has_upgrade = selected.first() == Some(&Fault::RollingUpgrade);
+    let parts = if has_upgrade { 2 } else { 1 };
+    let needed_ms = parts * selected.iter().map(|fault| faults::budget_ms(*fault)).sum::<u64>();
     ensure!(
         needed_ms < length_ms,
         "the faults do not fit into the day; pass --minutes {}, fewer --faults or --no-faults",
         needed_ms / 60_000 + 1
     );
 
-    let pause_ms = (length_ms - needed_ms) / (selected.len() as u64 + 1);
-    let mut end_ms = 0;
+    let pause_ms = (length_ms - needed_ms) / parts / (selected.len() as u64 + 1);
+    let mut end_ms = if has_upgrade { length_ms / 2 - pause_ms } else { 0 };
     let place = |fault: &Fault| {
         let start_ms = end_ms + pause_ms;
         end_ms = start_ms + faults::budget_ms(*fault);

@@ -28,9 +28,8 @@ pub(super) fn start(site: &mut Site, options: &Options) -> anyhow::Result<()> {
     })?;
 
     let transport = options.transport.as_str();
-    let (port, profile) = if transport == "tls" { (5061, "RTP/SAVP") } else { (5060, "RTP/AVP") };
-    let gateways =
-        GATEWAYS.map(|id| format!("1 sip:{id}.centre.test:{port};transport={transport}\n"));
+    let profile = if transport == "tls" { "RTP/SAVP" } else { "RTP/AVP" };
+    let gateways = GATEWAYS.map(|id| format!("1 {}\n", gateway_uri(id, transport)));
     fs::write(format!("{SCRATCH}/gateways.list"), gateways.concat())?;
 
     let route = match options.record_route {
@@ -48,11 +47,33 @@ pub(super) fn start(site: &mut Site, options: &Options) -> anyhow::Result<()> {
     site.launch("sbc", &format!("kamailio -DD -E -m 128 -Y {SCRATCH} -f {SCRATCH}/kamailio.cfg"))
 }
 
-/// Waits until the SBC sends calls to every gateway.
+fn gateway_uri(id: &str, transport: &str) -> String {
+    let port = if transport == "tls" { 5061 } else { 5060 };
+    format!("sip:{id}.centre.test:{port};transport={transport}")
+}
+
+fn kamcmd(arguments: &str) -> anyhow::Result<String> {
+    run_line(&format!("kamcmd -s unix:{SCRATCH}/kamailio.sock {arguments}"))
+}
+
+/// Stops the SBC's new calls to a gateway, or lets its health checks decide again.
+pub(crate) fn set_gateway_enabled(
+    id: &str,
+    transport: &str,
+    is_enabled: bool,
+) -> anyhow::Result<()> {
+    let state = if is_enabled { "ip" } else { "d" };
+    let reply = kamcmd(&format!("dispatcher.set_state {state} 1 {}", gateway_uri(id, transport)))?;
+    ensure!(!reply.contains("error"), "{reply}");
+    Ok(())
+}
+
+/// Waits until the SBC sends calls to every gateway that is enabled.
 pub(crate) fn wait_for_gateways() -> anyhow::Result<()> {
     retry("the SBC uses every gateway", || {
-        let list = run_line(&format!("kamcmd -s unix:{SCRATCH}/kamailio.sock dispatcher.list"))?;
-        ensure!(list.matches("FLAGS: A").count() == GATEWAYS.len(), "{list}");
+        let list = kamcmd("dispatcher.list")?;
+        let settled = list.matches("FLAGS: A").chain(list.matches("FLAGS: D"));
+        ensure!(settled.count() == GATEWAYS.len(), "{list}");
         Ok(())
     })
 }
