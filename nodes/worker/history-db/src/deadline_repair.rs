@@ -9,9 +9,11 @@ const LEASE_MS_MAX: u64 = 15 * 60_000;
 
 /// Each statement moves times to `$1`. It selects the rows that were written after `$2`, or if a table
 /// does not say when, those that are due after it. An early retry does no harm there.
-const DUE_NOW: [&str; 8] = [
+const DUE_NOW: [&str; 9] = [
     // A START lifts only an earlier STOP.
     "UPDATE stored_do_not_call SET sms_opt_out_at = $1 WHERE sms_opt_out_at > $2",
+    // After a restore, no message from before this time is sent.
+    "UPDATE submitted_sms SET submitted_at = $1 WHERE submitted_at > $2",
     "UPDATE sms_sessions SET leased_until = $1 WHERE leased_until > $2",
     "UPDATE sms_messages SET due_at = $1 WHERE state = 'queued' AND due_at > $2 AND updated_at > $2",
     "UPDATE email_outbox SET due_at = $1 WHERE due_at > $2",
@@ -24,7 +26,9 @@ const DUE_NOW: [&str; 8] = [
         WHERE state = 'pending' AND priority = 2 AND due_at > $2 AND updated_at > $2",
 ];
 /// The same for the tables that have milliseconds.
-const JOBS_DUE_NOW: [&str; 2] = [
+const JOBS_DUE_NOW: [&str; 3] = [
+    // After a rewind, campaigns wait until the lost dial permits have expired.
+    "UPDATE journal_positions SET awaited_ms = $2 WHERE awaited_ms > $2 AND awaited_ms > $1",
     "UPDATE transcript_jobs SET due_ms = $1 WHERE due_ms > $2",
     // The deletion of a file waits for the assembly that is writing it.
     "UPDATE recording_jobs SET due_ms = $1 WHERE due_ms > $2 AND kind <> 'delete_file'",
@@ -57,6 +61,30 @@ mod tests {
     use crate::testing::TestDatabase;
 
     const NOW_MS: u64 = 20_000 * DAY_MS;
+
+    #[tokio::test]
+    async fn repair_or_another_restore_lets_messages_pass_a_restore_in_the_future()
+    -> Result<(), Error> {
+        for test in TestDatabase::both() {
+            let db = test.open();
+            let restore = async |at_ms| {
+                let mut tx = db.begin().await?;
+                crate::sms::give_up_unsent(&mut tx, api_types::TenantName::DEFAULT, at_ms).await?;
+                tx.commit().await
+            };
+            for is_repair in [true, false] {
+                restore(crate::clock::now_ms() + DAY_MS).await?;
+                if is_repair {
+                    db.repair_deadlines(NOW_MS).await?
+                } else {
+                    restore(NOW_MS).await?
+                }
+                let sql = "SELECT tenant FROM submitted_sms WHERE submitted_at = $1";
+                assert_eq!(db.fetch_all::<String>(sql, &[Value::Time(NOW_MS)]).await?, ["main"]);
+            }
+        }
+        Ok(())
+    }
 
     #[tokio::test]
     async fn lease_from_the_future_ends_and_a_current_one_stays() -> Result<(), Error> {

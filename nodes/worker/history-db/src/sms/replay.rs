@@ -119,8 +119,11 @@ pub(crate) async fn give_up_unsent(
 ) -> Result<u64, Error> {
     let sql = "INSERT INTO submitted_sms (tenant, request_key, submitted_at) VALUES ($1, $2, $3)
         ON CONFLICT (tenant, request_key) DO UPDATE SET submitted_at = excluded.submitted_at
-        WHERE submitted_sms.submitted_at < excluded.submitted_at";
-    tx.execute(sql, &[tenant.into(), ALL_EARLIER.into(), Value::Time(until_ms)]).await?;
+        WHERE submitted_sms.submitted_at < excluded.submitted_at OR submitted_sms.submitted_at > $4";
+    // A time from a clock that was ahead must not stay, because it would cover every new message.
+    let now = Value::Time(crate::clock::now_ms());
+    tx.execute(sql, &[tenant.into(), ALL_EARLIER.into(), Value::Time(until_ms), now]).await?;
+
     let params = [tenant.into(), MAY_HAVE_BEEN_SENT.into(), Value::Time(until_ms)];
     let sql = format!("{GIVE_UP} AND created_at <= $3 RETURNING message_id");
     let ids: Vec<String> = tx.fetch_all(&sql, &params).await?;
