@@ -243,6 +243,16 @@ impl Uploader {
     /// Writes an object, and records the outcome in the store's health.
     async fn put(&self, path: &Path, object: Bytes) -> object_store::Result<()> {
         let (health, store) = (&self.metrics.health, DependencyKind::RecordingStore.single());
+        // Unless another gateway has the workers' store, theirs may be the wrong one.
+        if self.metrics.faults.has(GatewayFault::Store)
+            && let Some(cause) = health.mismatch(&store)
+        {
+            return Err(object_store::Error::Generic {
+                store: "recording store",
+                source: cause.into(),
+            });
+        }
+
         let mut writing = pin!(self.store.put(path, object.into()));
         let result = match timeout(STALLED_UPLOAD, &mut writing).await {
             Ok(result) => result,

@@ -21,7 +21,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of probes that wait for the store. A write to a folder cannot be cancelled.
 const PROBES_MAX: usize = 4;
 /// How soon the gateway notices that its store has been replaced, as by the loss of a mount.
-const COMPARISON_INTERVAL: Duration = Duration::from_secs(60);
+const COMPARISON_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The result of looking for the workers' markers.
 enum Comparison {

@@ -11,7 +11,8 @@ use proto::v1::{
 };
 
 use super::{
-    TaskDispatcher, TaskDispatcherState, WorkerStreamHandle, worker_streams::WorkerStream,
+    DatabaseAttachment, TaskDispatcher, TaskDispatcherState, WorkerStreamHandle,
+    worker_streams::WorkerStream,
 };
 use crate::monotonic_clock::now_ms;
 
@@ -39,7 +40,7 @@ impl TaskDispatcher {
 
     /// Returns the markers of the cluster's recording store.
     pub(crate) fn store_markers(&self) -> Vec<String> {
-        self.state().store_markers()
+        self.state().store_markers(None)
     }
 }
 
@@ -77,17 +78,18 @@ impl WorkerStreamHandle {
             name: name.to_owned(),
         });
         let language = state.requirements.language.clone();
-        let store_markers = state.store_markers();
+        let store_markers = state.store_markers(Some(own));
         ClusterNodes { working_dependencies: working.collect(), language, store_markers, ..nodes }
     }
 }
 
 impl TaskDispatcherState {
-    fn store_markers(&self) -> Vec<String> {
-        let has_database =
-            |it: &&WorkerStream| it.database.as_ref().is_some_and(|it| self.is_attached(it));
-        let streams = self.streams.values().filter(has_database);
-        store_markers::oldest(streams.flat_map(|it| &it.dependencies.store_markers))
+    fn store_markers(&self, except: Option<&WorkerStream>) -> Vec<String> {
+        let DatabaseAttachment::Attached(database_id) = &self.database else { return Vec::new() };
+        let live = self.streams.values().filter(|it| it.priority == TaskPriority::Live);
+        let others = live.filter(|it| except.is_none_or(|own| !std::ptr::eq(*it, own)));
+        let markers = others.flat_map(|it| &it.dependencies.store_markers);
+        store_markers::oldest(markers.filter(|marker| marker.contains(database_id)))
     }
 
     fn working_for_others(&self, own: &WorkerStream) -> BTreeSet<(DependencyKind, &str)> {

@@ -220,10 +220,9 @@ pub(crate) async fn show(
         }
         if status.sms_waiting > 0 {
             let waiting = format!("{} waiting for the history database", status.sms_waiting);
-            page.pairs([("inbound SMS", text_cell(waiting))]);
-            page.pairs(
-                status.sms_spool_left_ms.map(|ms| ("SMS spool", text_cell(describe_time_left(ms)))),
-            );
+            let room =
+                status.sms_spool_left_ms.map(|ms| ("SMS spool", text_cell(describe_time_left(ms))));
+            page.pairs([("inbound SMS", text_cell(waiting))].into_iter().chain(room));
         }
         if status.has_no_worker {
             page.pairs([("warning", text_cell(NO_WORKER_WARNING))]);

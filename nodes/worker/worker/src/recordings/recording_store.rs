@@ -120,6 +120,7 @@ impl RecordingStore {
         &self,
         name: &str,
     ) -> Result<Option<ObjectLock>, RecordingError> {
+        self.health.require_right_store()?;
         Ok(self.main.delete_object(name).await?.lock)
     }
 
@@ -128,6 +129,7 @@ impl RecordingStore {
         &self,
         name: &str,
     ) -> Result<Option<ObjectLock>, RecordingError> {
+        self.health.require_right_store()?;
         Ok(self.main.delete_noncurrent_versions(name).await?.lock)
     }
 
@@ -138,6 +140,7 @@ impl RecordingStore {
         limit: Duration,
         reading: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, RecordingError> {
+        self.health.require_right_store()?;
         let result = request(verb, limit, reading).await;
         self.health.record_read(result.as_ref().err());
         result
@@ -149,6 +152,7 @@ impl RecordingStore {
         limit: Duration,
         writing: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, RecordingError> {
+        self.health.require_right_store()?;
         let result = request("write to", limit, writing).await;
         self.health.record_write(result.as_ref().err());
         result

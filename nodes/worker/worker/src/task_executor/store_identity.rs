@@ -14,7 +14,7 @@ use super::TaskExecutor;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How soon a worker notices that its store has been replaced, as by the loss of a mount.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 impl TaskExecutor {
     /// Returns why this worker's recording store is the wrong one, if it is.
@@ -24,47 +24,53 @@ impl TaskExecutor {
 
     /// Keeps the reported markers and the comparison up to date, until the future is dropped.
     pub(super) async fn follow_store_markers(&self, announced: &(dyn Fn() -> ClusterNodes + Sync)) {
-        let (Some(archive), Some(history)) = (&self.recordings, &self.history) else { return };
-        let mut checked = None;
+        let mut expected = Vec::new();
         let mut refresh_at = Instant::now();
-        loop {
+        while self.recordings.is_some() {
             sleep(POLL_INTERVAL).await;
-            let nodes = announced();
-            let inputs = (history.status().id, nodes.store_markers);
-            let is_current = checked.as_ref() == Some(&inputs) && Instant::now() < refresh_at;
+            let ClusterNodes { sender, store_markers: markers, .. } = announced();
+            // A wrong store does not become the right one while the other workers restart.
+            let is_new =
+                markers != expected && !(markers.is_empty() && self.wrong_store().is_some());
             // A marker needs the cluster's time, which comes from a node.
-            if nodes.sender.is_empty() || (is_current && self.wrong_store().is_none()) {
+            if sender.is_empty() || !(is_new || Instant::now() >= refresh_at) {
                 continue;
             }
 
-            let (database_id, markers) = &inputs;
-            let checking = async {
-                if !database_id.is_empty() {
-                    self.metrics
-                        .health
-                        .set_store_markers(&archive.own_store_markers(database_id).await?);
-                }
-                self.compare_store(markers).await
-            };
-            // Other uses report a store that fails.
-            if within(CHECK_TIMEOUT, Box::pin(checking)).await.is_ok() {
-                checked = Some(inputs);
-                refresh_at = Instant::now() + REFRESH_INTERVAL;
+            if is_new {
+                expected = markers;
             }
+            // Other uses report a store that fails.
+            let _ = within(CHECK_TIMEOUT, Box::pin(self.compare_store(&expected))).await;
+            refresh_at = Instant::now() + REFRESH_INTERVAL;
         }
     }
 
-    /// Records whether the stores have the oldest of the `announced` markers and the worker's own.
-    pub(super) async fn compare_store(&self, announced: &[String]) -> Result<(), String> {
-        let Some(archive) = &self.recordings else { return Ok(()) };
-        let health = &self.metrics.health;
-        let own = health.report().store_markers;
-        let mut expected = store_markers::oldest(own.iter().chain(announced));
-        expected.retain(|marker| !own.contains(marker));
+    /// Reports the worker's own markers, and records whether its stores lack an older one of the `others`.
+    pub(super) async fn compare_store(&self, others: &[String]) -> Result<(), String> {
+        let (Some(archive), Some(history)) = (&self.recordings, &self.history) else {
+            return Ok(());
+        };
+        // A worker that has started during an outage of the database takes its ID from a marker's folder.
+        let own_id = history.status().id;
+        let database_id = others.first().and_then(|it| it.rsplit('/').nth(1)).unwrap_or(&own_id);
+        if database_id.is_empty() {
+            return Ok(());
+        }
 
+        let own = archive.own_store_markers(database_id).await?;
+        self.metrics.health.set_store_markers(&own);
+        if others.is_empty() {
+            return Ok(());
+        }
+
+        let mut expected = store_markers::oldest(own.iter().chain(others));
+        expected.retain(|marker| !own.contains(marker));
         let missing = archive.missing_store_marker(&expected).await?;
         let cause = missing.as_deref().map(store_markers::describe_missing);
-        health.record_mismatch(DependencyKind::RecordingStore.single(), cause.as_deref());
+        self.metrics
+            .health
+            .record_mismatch(DependencyKind::RecordingStore.single(), cause.as_deref());
         Ok(())
     }
 }

@@ -1,11 +1,11 @@
 //! Adds workers with one wrong setting each to an installation whose first worker is correct.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use history_db::testing::TestDatabase;
 use tests::{
-    condition_polling::{DEFAULT_TIMEOUT, wait_for},
+    condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
     http_client,
     processes::dev_cluster::ExtraWorkerProcess,
     servers::stoppable_servers::StoppableServer,
@@ -16,6 +16,9 @@ use super::{
     installation::{Installation, OTHER_MASTER_KEY},
     wait_for_state,
 };
+
+/// Longer than the workers take to compare their stores.
+const COMPARISON_TIME: Duration = Duration::from_secs(4);
 
 /// Starts a worker with the installation's flags, of which `flag` replaces one. `s3` is its S3 server.
 fn start_worker(
@@ -146,4 +149,26 @@ fn failing_worker_gets_no_such_work_until_it_recovers_or_all_fail() -> anyhow::R
     wait_for("both workers are ready", || {
         workers.iter().all(|http| http_client::is_ready(*http).unwrap_or(false)).then_some(())
     })
+}
+
+#[test]
+fn another_store_stays_wrong_while_the_right_worker_restarts_without_a_database()
+-> anyhow::Result<()> {
+    let mut installation = Installation::start(1, TestDatabase::postgres())?;
+    wait_for_state(&installation.cluster, "recording_store", &["up"], DEFAULT_TIMEOUT)?;
+    let unused = StoppableServer::http(|_| Vec::new())?;
+    let flag = format!("--recording-store={}", installation.cluster.dir().join("other").display());
+    let wrong = start_worker(&mut installation, "w2", &flag, &unused)?;
+    wait_for_readiness(&wrong, "is not the cluster's store")?;
+
+    installation.set_working("database", false)?;
+    installation.cluster.kill("w1")?;
+    let is_ready =
+        |worker: &ExtraWorkerProcess| http_client::is_ready(worker.http).unwrap_or(false);
+    hold_for("w2 is not ready", COMPARISON_TIME, || !is_ready(&wrong))?;
+
+    let flag = installation.worker_flags[0].clone();
+    let right = start_worker(&mut installation, "w3", &flag, &unused)?;
+    wait_for("w3 is ready", || is_ready(&right).then_some(()))?;
+    hold_for("only w3 is ready", COMPARISON_TIME, || is_ready(&right) && !is_ready(&wrong))
 }

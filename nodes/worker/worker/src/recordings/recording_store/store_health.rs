@@ -20,6 +20,12 @@ impl StoreHealth {
         Self { tracker, is_refusing_writes: AtomicBool::new(false) }
     }
 
+    /// Fails if this is not the cluster's store, in which a write would be lost and a read would mislead.
+    pub(super) fn require_right_store(&self) -> Result<(), RecordingError> {
+        let mismatch = self.tracker.mismatch(&DependencyKind::RecordingStore.single());
+        mismatch.map_or(Ok(()), |cause| Err(RecordingError::Temporary(cause)))
+    }
+
     pub(super) fn record_read(&self, error: Option<&RecordingError>) {
         if error.is_some() || !self.is_refusing_writes.load(Relaxed) {
             self.record(error);
