@@ -44,11 +44,6 @@ pub struct Load {
 }
 
 impl<A> Agent<A> {
-    /// Leaves the time since the last count out of the agent's times.
-    pub const fn skip_time(&mut self, until: Timestamp) {
-        self.status.counted_until = until;
-    }
-
     /// Adds the time since the last count to the agent's current state, and returns that time.
     pub fn count_time(&mut self, now: Timestamp) -> u64 {
         let state = self.state();

@@ -132,7 +132,7 @@ impl Tenant {
     }
 
     /// Notes a jump in time to `at`, if it is one. A wrong clock may have caused it, so it costs no caller their
-    /// place, and counts for no agent's times (ADR 0156).
+    /// place (ADR 0156).
     pub(crate) fn skip_time(&mut self, at: Timestamp) {
         let cx = &mut self.cx;
         let jumps = cx.time_jump.after_step(cx.now, at);
@@ -146,10 +146,6 @@ impl Tenant {
             if cx.calls.get(key).is_some() {
                 call_timers::keep_place_over_jump(cx, key, skipped_ms);
             }
-        }
-        for key in cx.router.agents().keys() {
-            statistics::count_agent_time(cx, key);
-            cx.router[key].skip_time(at);
         }
     }
 

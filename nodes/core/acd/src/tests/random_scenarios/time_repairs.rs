@@ -39,7 +39,7 @@ fn repair_leaves_no_time_in_the_future() {
     // A permit is remembered for as long as it could be offered again, by the clock that issued it.
     unmoved.remove("offer_by");
     // These totals have counted several jumps, and only look like times.
-    unmoved.retain(|field| field != "wait_ms");
+    unmoved.retain(|field| field != "state_ms" && field != "wait_ms");
     assert!(unmoved.is_empty(), "these fields are still in the future: {unmoved:?}");
 }
 
