@@ -1,11 +1,12 @@
 //! Allocates RTP ports to legs and checks that the host's settings suit the port range. Nothing
 //! here blocks on the network.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::ops::RangeInclusive;
 use std::os::fd::AsRawFd;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -31,6 +32,9 @@ const HEADROOM_DESCRIPTORS: u64 = 64;
 /// The file descriptors that RTP leaves for the health endpoints, the nodes and the spool.
 const RESERVED_DESCRIPTORS: u64 = 16;
 
+/// How long a leg waits for the socket of a closed one. A media thread closes it within milliseconds.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
+
 const EMFILE: i32 = 24;
 const ENFILE: i32 = 23;
 
@@ -41,6 +45,7 @@ pub(crate) struct RtpPortPool {
     ip: IpAddr,
     receive_buffer_bytes: usize,
     table: Mutex<RtpPortTable>,
+    released: Condvar,
 }
 
 #[derive(Debug)]
@@ -50,6 +55,8 @@ struct RtpPortTable {
     even: VecDeque<u16>,
     odd: VecDeque<u16>,
     legs: HashMap<MediaLegId, u16>,
+    /// The ports whose legs are closed, but whose sockets are still open.
+    closing: HashSet<u16>,
 }
 
 /// The result of allocating a port for a leg.
@@ -75,7 +82,13 @@ impl RtpPortPool {
         RtpPortPool {
             ip,
             receive_buffer_bytes,
-            table: Mutex::new(RtpPortTable { even, odd, legs: HashMap::new() }),
+            table: Mutex::new(RtpPortTable {
+                even,
+                odd,
+                legs: HashMap::new(),
+                closing: HashSet::new(),
+            }),
+            released: Condvar::new(),
         }
     }
 
@@ -85,11 +98,18 @@ impl RtpPortPool {
         if let Some(port) = table.legs.get(&key) {
             return Ok(RtpPortAllocation::Existing(*port));
         }
-        // Collect the ports that turn out to be in use by other processes. They return to the pool
-        // only after the search, so that none is tried twice.
-        let mut skipped = Vec::new();
-        let opened = self.open_next(&mut table, &mut skipped);
-        skipped.into_iter().for_each(|port| table.free(port));
+
+        let mut opened = self.open_free(&mut table);
+        // A call that comes back to a full gateway needs the socket that it has just given up.
+        if opened.is_err() && !table.closing.is_empty() {
+            let is_closing = |table: &mut RtpPortTable| !table.closing.is_empty();
+            let waited = self.released.wait_timeout_while(table, RELEASE_TIMEOUT, is_closing);
+            table = waited.unwrap_or_else(PoisonError::into_inner).0;
+            // A media thread that is stuck must not delay the next leg too.
+            table.closing.clear();
+            opened = self.open_free(&mut table);
+        }
+
         let (port, socket) = opened?;
         table.legs.insert(key, port);
         Ok(RtpPortAllocation::New(port, socket))
@@ -115,12 +135,18 @@ impl RtpPortPool {
     /// Removes a leg's port assignment, and returns false if it had none. The port cannot be reused
     /// until its socket is closed and [`RtpPortPool::release`] is called.
     pub(crate) fn remove_leg(&self, key: MediaLegId) -> bool {
-        self.table().legs.remove(&key).is_some()
+        let mut table = self.table();
+        let port = table.legs.remove(&key);
+        table.closing.extend(port);
+        port.is_some()
     }
 
     /// Returns a port to the pool after its socket has been closed.
     pub(crate) fn release(&self, port: u16) {
-        self.table().free(port);
+        let mut table = self.table();
+        table.closing.remove(&port);
+        table.free(port);
+        self.released.notify_all();
     }
 
     pub(crate) fn is_open(&self, key: MediaLegId) -> bool {
@@ -130,6 +156,15 @@ impl RtpPortPool {
     /// Returns the number of open legs.
     pub(crate) fn open_legs(&self) -> usize {
         self.table().legs.len()
+    }
+
+    fn open_free(&self, table: &mut RtpPortTable) -> Result<(u16, UdpSocket), MediaError> {
+        // Collect the ports that turn out to be in use by other processes. They return to the pool
+        // only after the search, so that none is tried twice.
+        let mut skipped = Vec::new();
+        let opened = self.open_next(table, &mut skipped);
+        skipped.into_iter().for_each(|port| table.free(port));
+        opened
     }
 
     fn open_next(

@@ -182,12 +182,11 @@ fn even_ports_are_allocated_first_and_freed_on_close() {
     assert_eq!(plane.open(key(5)).expect("the released port is available"), 4_762);
     plane.close(key(2));
     plane.close(key(2));
-    let mut port = None;
-    wait_until("the closed leg's port is reused", || {
-        port = plane.open(key(6)).ok();
-        port.is_some()
-    });
-    assert_eq!(port, Some(4_761));
+    assert_eq!(plane.open(key(6)).ok(), Some(4_761));
+    for _ in 0..100 {
+        plane.close(key(6));
+        assert_eq!(plane.open(key(6)).ok(), Some(4_761), "a closed leg's port is free at once");
+    }
     assert_eq!(plane.open_legs(), 5);
     drop(plane);
     let again = std::net::UdpSocket::bind(("127.0.0.1", 4_764));
