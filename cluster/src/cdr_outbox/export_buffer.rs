@@ -38,8 +38,9 @@ impl OutboxUsage {
     #[must_use]
     pub fn room_beside(self, unexported: u64) -> u64 {
         let when_low = self.stored + self.room;
-        let kept = when_low - when_low / LOW_SPACE_PRUNE_DIVISOR;
-        self.room.max(kept.saturating_sub(unexported))
+        // A share is deleted once, when the space becomes low.
+        let share = if self.room > 0 { when_low / LOW_SPACE_PRUNE_DIVISOR } else { 0 };
+        self.room.max((when_low - share).saturating_sub(unexported))
     }
 }
 

@@ -79,7 +79,7 @@ impl CdrOutbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cdr_outbox::{CdrOutboxLimits, TaggedOutboxRecord};
+    use crate::cdr_outbox::{CdrOutboxLimits, OutboxUsage, TaggedOutboxRecord};
 
     fn on_full_disk() -> (tempfile::TempDir, CdrOutbox) {
         let folder = tempfile::tempdir().expect("the temporary directory is created");
@@ -101,7 +101,9 @@ mod tests {
         }
         let steps = [(); 3].map(|()| outbox.records_to_prune(0));
         assert_eq!(steps, [Some((1, 62_500)), Some((1, 12_500)), None]);
-        assert_eq!([200_000, 225_000].map(|it| outbox.usage().room_beside(it)), [25_000, 0]);
+        assert_eq!([225_000, 300_000].map(|it| outbox.usage().room_beside(it)), [75_000, 0]);
+        let before = OutboxUsage { room: 4, ..outbox.usage() };
+        assert_eq!([200_000, 300_000].map(|it| before.room_beside(it)), [25_003, 4]);
     }
 
     #[test]
