@@ -6,7 +6,7 @@
 
 mod table_copy;
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering, time::Duration};
 
 use api_types::v1::{DatabaseCopy, database_copy::State};
 
@@ -46,7 +46,8 @@ impl Database {
         };
 
         let target = Self::open(&url).map_err(unusable)?;
-        target.set_cluster_version(cluster_version::LATEST_VERSION);
+        // A newer schema than the cluster's would prevent a rollback.
+        target.set_cluster_version(self.cluster_version.load(Ordering::Relaxed));
         let started = DatabaseCopy {
             state: State::Copying.into(),
             source_id: self.id().await?,

@@ -95,12 +95,15 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
                 autovacuum_vacuum_insert_threshold = 100000)",
         ),
     ]),
+    Migration(&[Script::Portable(include_str!("../migrations/0003_quarantine.sql"))]),
 ];
 
 /// The schema version that every release supports.
 pub(crate) const BASE_SCHEMA: i64 = 1;
 /// The first schema version that has the tables of the journal.
 pub(crate) const JOURNAL_SCHEMA: i64 = 2;
+/// The first schema version that has the index of the audio in quarantine.
+const QUARANTINE_SCHEMA: i64 = 3;
 
 const SQLITE_TRANSLATIONS: [(&str, &str); 6] = [
     ("BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY", "INTEGER PRIMARY KEY AUTOINCREMENT"),
@@ -121,7 +124,13 @@ const MIGRATION_TIMEOUT: Duration = Duration::from_secs(6 * 3600);
 
 /// Returns the schema version that belongs to a cluster version.
 pub(crate) const fn schema_for(cluster_version: u32) -> i64 {
-    if Feature::DatabaseJournal.is_enabled(cluster_version) { JOURNAL_SCHEMA } else { BASE_SCHEMA }
+    if Feature::RecordingQuarantine.is_enabled(cluster_version) {
+        QUARANTINE_SCHEMA
+    } else if Feature::DatabaseJournal.is_enabled(cluster_version) {
+        JOURNAL_SCHEMA
+    } else {
+        BASE_SCHEMA
+    }
 }
 
 /// Gives an empty database the first schema, and fails if a later release has migrated it.

@@ -37,7 +37,6 @@ pub use self::{
     files::{AssembledFile, AssemblyInput, FileContents, FileKey, StoredFile},
     jobs::{DueJobs, Job, JobKind, JobOutcome, JobState},
     legal_holds::LegalHold,
-    quarantine::UNKNOWN_CALL,
 };
 pub(crate) use self::{
     callbacks::store_callbacks,

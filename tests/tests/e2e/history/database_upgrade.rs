@@ -22,7 +22,7 @@ use crate::history::database_faults::{restore_and_check, select_number};
 
 /// Every process except the worker, in the order of the manual.
 const OTHER_PROCESSES: [&str; 6] = ["n1", "n2", "n3", "g1", "g2", "d1"];
-const LATEST_SCHEMA: u64 = 2;
+const LATEST_SCHEMA: u64 = 3;
 const VERSION_14: EarlierRelease = EarlierRelease { variable: "CORDBOARD_VERSION_14", schema: 1 };
 const PREVIOUS: EarlierRelease = EarlierRelease { variable: "CORDBOARD_PREVIOUS", schema: 2 };
 

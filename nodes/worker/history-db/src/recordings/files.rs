@@ -38,6 +38,8 @@ pub struct AssemblyInput {
     pub record: RecordingRecord,
     /// Set if the recording has a file already.
     pub current: Option<FileContents>,
+    /// True if an admin has released the audio from quarantine, and its end is still unknown.
+    pub is_released: bool,
 }
 
 sql_row! {
@@ -101,6 +103,7 @@ sql_row! {
         ended_at_ms: u64 as OrDefault<Time> = "CASE WHEN has_end_record THEN ended_at END",
         timeline: Vec<RecordingSpan> as OrDefault = "t.spans",
         is_ready: bool = "state = 'ready'",
+        is_released: bool = "queue_set = 'unknown'",
         contents: FileContents,
     }
 
@@ -165,6 +168,7 @@ impl Database {
                 ..RecordingRecord::default()
             },
             current: row.is_ready.then_some(row.contents),
+            is_released: row.is_released,
         }))
     }
 

@@ -1,6 +1,6 @@
 //! Keeps audio whose records are missing until an admin releases or deletes it (ADR 0155).
 //!
-//! Such audio is a recording with an unknown call and without a file. Retention, legal holds and
+//! Such audio is a recording with unknown queues and without a file. Retention, legal holds and
 //! deletion therefore apply to it as to any other, and there is nothing that could be played.
 
 use std::{
@@ -23,7 +23,7 @@ use super::{
     deletion::delete,
     ingest::{self, RecordingWrite},
     jobs::{self, NewJob},
-    legal_holds, protection,
+    legal_holds, participants, protection,
 };
 use crate::{
     Database, Error, Transaction, Value, columns,
@@ -32,12 +32,11 @@ use crate::{
 };
 
 /// The call ID of a recording whose records are missing.
-pub const UNKNOWN_CALL: u64 = 0;
-/// The column `queue_set` of such a recording.
+pub(super) const UNKNOWN_CALL: u64 = 0;
+/// The column `queue_set` of a recording that has been in quarantine, and still lacks its end record.
 pub(super) const UNKNOWN_QUEUES: &str = "unknown";
-/// The condition that the recording `r` is in quarantine. It uses the index `recordings_by_call`.
-pub(super) const IS_QUARANTINED: &str =
-    "r.call_id = '0000000000000000' AND r.state = 'quarantined'";
+/// The condition that the recording `r` is in quarantine. Schema version 3 has its index.
+pub(super) const IS_QUARANTINED: &str = "r.state = 'quarantined'";
 
 const MAY_BE_ERASED: &str = "it may belong to a person whose data has been erased since; delete it, \
                              or release it with --despite-erasures";
@@ -58,6 +57,11 @@ impl Database {
         Feature::RecordingQuarantine.is_enabled(self.cluster_version.load(Ordering::Relaxed))
     }
 
+    /// Like [`Self::has_quarantine`], but also waits for the migration.
+    pub(super) async fn has_quarantine_index(&self) -> Result<bool, Error> {
+        Ok(self.has_quarantine() && self.has_journal_tables().await?)
+    }
+
     /// Returns true if a contact that began after this time is stored. A tenant's records arrive in
     /// order, so the earlier ones are then no longer on their way.
     #[async_macros::boxed]
@@ -72,7 +76,7 @@ impl Database {
     }
 
     /// Puts a job's audio in quarantine, unless a record or a deletion has replaced the job. A
-    /// recording of which only the start is known loses its row, and its assembly job is replaced.
+    /// recording of which only the start is known keeps its call and its caller, for erasures.
     #[async_macros::boxed]
     pub async fn quarantine_audio(
         &self,
@@ -86,14 +90,6 @@ impl Database {
             return tx.rollback().await;
         }
 
-        let may_exist = job.kind == JobKind::Assemble;
-        if may_exist {
-            let sql = "DELETE FROM stored_recordings WHERE tenant = $1 AND recording_id = $2";
-            tx.execute(sql, &with_key(tenant, job.recording, [])).await?;
-            let keeping = NewJob::for_chunks(job.recording, JobKind::Quarantine, now_ms);
-            jobs::replace(&mut tx, tenant, vec![keeping]).await?;
-        }
-
         let record = RecordingRecord {
             recording: job.recording,
             call: UNKNOWN_CALL,
@@ -101,10 +97,19 @@ impl Database {
             started_at_ms: period_ms.start,
             ..RecordingRecord::default()
         };
-        let write = RecordingWrite { record: &record, teams: BTreeSet::new(), may_exist };
-        ingest::write_rows(&mut tx, tenant, &[write]).await?;
-        let sql =
-            "UPDATE stored_recordings SET state = 'quarantined', ended_at = $3, duration_ms = $4
+        let has_start = job.kind == JobKind::Assemble;
+        let write =
+            RecordingWrite { record: &record, teams: BTreeSet::new(), may_exist: has_start };
+        if has_start {
+            participants::replace(&mut tx, tenant, &[write]).await?;
+            let keeping = NewJob::for_chunks(job.recording, JobKind::Quarantine, now_ms);
+            jobs::replace(&mut tx, tenant, vec![keeping]).await?;
+        } else {
+            ingest::write_rows(&mut tx, tenant, &[write]).await?;
+        }
+
+        let sql = "UPDATE stored_recordings
+            SET state = 'quarantined', queue_set = 'unknown', ended_at = $3, duration_ms = $4
             WHERE tenant = $1 AND recording_id = $2";
         let duration = columns::duration(period_ms.end.saturating_sub(period_ms.start));
         tx.execute(sql, &with_key(tenant, job.recording, [Value::Time(period_ms.end), duration]))
@@ -158,6 +163,9 @@ impl Database {
     /// Returns the tenants that have recordings in quarantine.
     #[async_macros::boxed]
     pub async fn quarantined_audio(&self, now_ms: u64) -> Result<Vec<QuarantinedAudio>, Error> {
+        if !self.has_quarantine_index().await? {
+            return Ok(Vec::new());
+        }
         // Each of those recordings has a job, and few other tenants have any.
         let sql = format!(
             "{} SELECT @columns FROM (SELECT value AS tenant, (SELECT COUNT(*) FROM stored_recordings r
@@ -172,9 +180,11 @@ impl Database {
         Ok(self.quarantine_counts.get(now_ms, count).await?.1)
     }
 
+    /// Counts the recordings in quarantine whose caller is unknown.
     pub(crate) async fn count_quarantined(&self, tenant: TenantName<&str>) -> Result<u64, Error> {
         let sql = format!(
-            "SELECT COUNT(*) FROM stored_recordings r WHERE r.tenant = $1 AND {IS_QUARANTINED}"
+            "SELECT COUNT(*) FROM stored_recordings r
+            WHERE r.tenant = $1 AND r.call_id = '{UNKNOWN_CALL:016x}' AND {IS_QUARANTINED}"
         );
         self.fetch_one(&sql, &[tenant.into()]).await
     }

@@ -81,6 +81,9 @@ impl Database {
         visibility: Option<&HistoryVisibility>,
         search: &RecordingSearch,
     ) -> Result<RecordingPage, Error> {
+        if search.quarantined && !self.has_quarantine_index().await? {
+            return Ok(RecordingPage::default());
+        }
         let page_size = match search.page_size {
             0 => PAGE_SIZE_DEFAULT,
             size => size.min(PAGE_SIZE_MAX),
@@ -209,7 +212,7 @@ fn filters(
     let (rare_direction, common_direction) =
         if search.direction == "internal" { (direction, None) } else { (None, direction) };
     let filters = [
-        search.quarantined.then(|| partial("recordings_by_call", IS_QUARANTINED)),
+        search.quarantined.then(|| partial("recordings_in_quarantine", IS_QUARANTINED)),
         one_of(statement, "recordings_by_call", "call_id", call.as_slice()),
         one_of(statement, "recordings_by_caller", "caller_key", &search.callers),
         search.only_with_legal_hold.then(|| on_hold(scoped_holds)),

@@ -10,7 +10,7 @@
 use std::fmt::Write as _;
 
 use history_db::recordings::{
-    AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState, UNKNOWN_CALL,
+    AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState,
 };
 use proto::v1::{
     RecordingGap, RecordingGapCause, RecordingManifest, RecordingRecord, RecordingSpanKind,
@@ -78,8 +78,8 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
     }
 
     let mut record = input.record.clone();
-    // The quarantine has already waited for the end of an unknown call.
-    if record.ended_at_ms == 0 && record.call != UNKNOWN_CALL {
+    // The quarantine has already waited for the end of the call.
+    if record.ended_at_ms == 0 && !input.is_released {
         // Gateways write chunks even during silence and pauses, so a call without new ones is over.
         let fingerprint = format!("{SEEN}{}", fingerprint(context, &listing, false));
         if job.state.fingerprint != fingerprint {
@@ -97,8 +97,7 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
     if record.ended_at_ms == 0 {
         record.ended_at_ms = estimate_end(context, record.started_at_ms, &chunks).await?;
         // Only the record of the end has the pauses, and says whether the customer refused consent.
-        let is_undecided =
-            record.call != UNKNOWN_CALL && input.current.is_none() && !chunks.is_empty();
+        let is_undecided = !input.is_released && input.current.is_none() && !chunks.is_empty();
         if is_undecided && resources.database.has_quarantine() {
             let period_ms = record.started_at_ms..record.ended_at_ms;
             return quarantine::enter(context, job, period_ms).await.map(Into::into);
@@ -211,8 +210,8 @@ fn describe_defects(input: &AssemblyInput, chunks: &[StoredChunk], file: &Writte
         "a leg used a codec that workers cannot decode; to recover G.729 audio, run workers with \
          the g729 feature within seven days"
             .to_owned()
-    } else if input.record.call == UNKNOWN_CALL {
-        "an admin has released this audio from quarantine; its call, its pauses and the customer's \
+    } else if input.is_released {
+        "an admin has released this audio from quarantine; its pauses and the customer's \
          consent are unknown"
             .to_owned()
     } else if input.record.ended_at_ms == 0 {

@@ -38,7 +38,7 @@ pub(crate) enum QuarantineCommand {
         #[command(flatten)]
         rows: LimitArgs,
     },
-    /// Turn audio into recordings that can be played. They have no caller, queue or agent.
+    /// Turn audio into recordings that can be played. Their caller, queue and agent may be unknown.
     ///
     /// If some are refused, the others are still released, and the exit code is 1. JSON output is an
     /// object with the recordings' `ids` and the field `done`.

@@ -104,6 +104,29 @@ async fn audio_that_lacks_only_the_record_of_its_end_waits_too() {
 }
 
 #[tokio::test]
+async fn an_erasure_finds_audio_whose_start_is_known_even_after_its_release() {
+    on_both_engines(async |new_tenant| {
+        let mut tenant = new_tenant();
+        let worker = tenant.worker();
+        for id in [1, 2, 3] {
+            let call = tenant.call_without_record(id);
+            tenant.report(call.start()).await;
+        }
+        tenant.wait(&worker, DAY_MS).await;
+        assert_eq!(tenant.decide(&worker, release(2)).await, "");
+        tenant.wait(&worker, MINUTE_MS).await;
+        assert_eq!((tenant.listed(true).await, tenant.listed(false).await), (vec![1, 3], vec![2]));
+
+        tenant.erase(1, 9).await;
+        tenant.erase(2, 9).await;
+        tenant.wait(&worker, DAY_MS).await;
+        assert_eq!((tenant.listed(true).await, tenant.listed(false).await), (vec![3], vec![]));
+        assert_eq!(tenant.objects(), (CHUNKS, 0));
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_late_record_decides_instead_even_after_a_release() {
     on_both_engines(async |new_tenant| {
         for is_released in [false, true] {
