@@ -19,6 +19,12 @@ pub fn new_path(folder: &str, now_ms: u64, random: u32) -> String {
     format!("{folder}/{now_ms:015}-{random:08x}")
 }
 
+/// Returns the ID of the database that a marker belongs to.
+#[must_use]
+pub fn database_id(marker: &str) -> Option<&str> {
+    marker.rsplit('/').nth(1)
+}
+
 /// Returns true if a marker belongs to the separate chunk store.
 #[must_use]
 pub fn is_in_chunk_store(marker: &str) -> bool {

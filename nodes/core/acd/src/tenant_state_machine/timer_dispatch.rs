@@ -142,10 +142,8 @@ impl Tenant {
         cx.time_jump = jumps;
 
         let skipped_ms = at - cx.now;
-        for key in (0..cx.calls.slots()).map(CallKey::from_slot) {
-            if cx.calls.get(key).is_some() {
-                call_timers::keep_place_over_jump(cx, key, skipped_ms);
-            }
+        for key in cx.calls.keys() {
+            call_timers::keep_place_over_jump(cx, key, skipped_ms);
         }
     }
 

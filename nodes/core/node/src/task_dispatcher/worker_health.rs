@@ -89,7 +89,9 @@ impl TaskDispatcherState {
         let live = self.streams.values().filter(|it| it.priority == TaskPriority::Live);
         let others = live.filter(|it| except.is_none_or(|own| !std::ptr::eq(*it, own)));
         let markers = others.flat_map(|it| &it.dependencies.store_markers);
-        store_markers::oldest(markers.filter(|marker| marker.contains(database_id)))
+        store_markers::oldest(
+            markers.filter(|it| store_markers::database_id(it) == Some(database_id)),
+        )
     }
 
     fn working_for_others(&self, own: &WorkerStream) -> BTreeSet<(DependencyKind, &str)> {

@@ -9,7 +9,7 @@ mod shared_objects;
 mod small_objects;
 mod store_health;
 
-use std::{ops::Range, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use object_storage::{Environment, NetworkSettings, ObjectLock};
@@ -43,7 +43,7 @@ pub(super) struct RecordingStore {
     /// The separate store for chunks, if there is one.
     chunk_store: Option<Location>,
     pub(super) objects_written: Counter,
-    pub(super) health: StoreHealth,
+    pub(super) health: Arc<StoreHealth>,
 }
 
 /// A file that is being written. It appears in the store only when it is finished.
@@ -67,17 +67,12 @@ impl RecordingStore {
         let main = open(location).context("invalid --recording-store")?;
         let chunk_store = chunk_location.map(open).transpose();
         let chunk_store = chunk_store.context("invalid --recording-chunk-store")?;
-        Ok(Self {
-            main,
-            chunk_store,
-            objects_written: Counter::default(),
-            health: StoreHealth::default(),
-        })
+        Ok(Self { main, chunk_store, objects_written: Counter::default(), health: Arc::default() })
     }
 
     #[cfg(test)]
     pub(super) fn with_client(
-        objects: std::sync::Arc<dyn object_store::ObjectStore>,
+        objects: Arc<dyn object_store::ObjectStore>,
         folder: std::path::PathBuf,
     ) -> Self {
         let main = Location::in_folder(objects, folder);
@@ -85,7 +80,14 @@ impl RecordingStore {
             main,
             chunk_store: None,
             objects_written: Counter::default(),
-            health: StoreHealth::default(),
+            health: Arc::default(),
+        }
+    }
+
+    pub(super) fn set_health(&mut self, health: StoreHealth) {
+        self.health = Arc::new(health);
+        for location in self.chunk_store.iter_mut().chain([&mut self.main]) {
+            location.health = Arc::clone(&self.health);
         }
     }
 
@@ -120,7 +122,6 @@ impl RecordingStore {
         &self,
         name: &str,
     ) -> Result<Option<ObjectLock>, RecordingError> {
-        self.health.require_right_store()?;
         Ok(self.main.delete_object(name).await?.lock)
     }
 
@@ -129,7 +130,6 @@ impl RecordingStore {
         &self,
         name: &str,
     ) -> Result<Option<ObjectLock>, RecordingError> {
-        self.health.require_right_store()?;
         Ok(self.main.delete_noncurrent_versions(name).await?.lock)
     }
 

@@ -50,7 +50,7 @@ impl Resources {
         metrics: RecordingMetrics,
     ) -> Self {
         store.objects_written = metrics.objects_written.clone();
-        store.health = StoreHealth::new(metrics.health.clone());
+        store.set_health(StoreHealth::new(metrics.health.clone()));
         let master_key = DependencyKind::MasterKey.named(&master_keys.current().fingerprint());
         metrics.health.record_success(master_key);
 

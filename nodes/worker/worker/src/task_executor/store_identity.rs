@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use health::{
-    DependencyKind,
-    checks::{CHECK_TIMEOUT, within},
-    store_markers,
-};
+use health::{DependencyKind, store_markers};
 use proto::v1::ClusterNodes;
 use tokio::time::{Instant, sleep};
 
@@ -40,8 +36,9 @@ impl TaskExecutor {
             if is_new {
                 expected = markers;
             }
-            // Other uses report a store that fails.
-            let _ = within(CHECK_TIMEOUT, Box::pin(self.compare_store(&expected))).await;
+            // Other uses report a store that fails. With a time limit, each round would leave a
+            // thread behind on a hung mount.
+            let _ = Box::pin(self.compare_store(&expected)).await;
             refresh_at = Instant::now() + REFRESH_INTERVAL;
         }
     }
@@ -53,7 +50,8 @@ impl TaskExecutor {
         };
         // A worker that has started during an outage of the database takes its ID from a marker's folder.
         let own_id = history.status().id;
-        let database_id = others.first().and_then(|it| it.rsplit('/').nth(1)).unwrap_or(&own_id);
+        let database_id =
+            others.first().and_then(|it| store_markers::database_id(it)).unwrap_or(&own_id);
         if database_id.is_empty() {
             return Ok(());
         }

@@ -135,7 +135,6 @@ impl RecordingStore {
         let prefix = ChunkName::recording_prefix(tenant, recording);
         let mut total = Deletion::default();
         for location in self.chunk_locations() {
-            self.health.require_right_store()?;
             let deletion = location.delete_folder(&prefix).await?;
             total.count += deletion.count;
             total.lock = ObjectLock::earliest(total.lock, deletion.lock);

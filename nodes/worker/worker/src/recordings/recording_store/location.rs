@@ -10,7 +10,7 @@ use object_store::{
 };
 use tokio::{task::spawn_blocking, time::timeout};
 
-use super::{BULK_TIMEOUT, RecordingError, store_error, timeout_error};
+use super::{BULK_TIMEOUT, RecordingError, StoreHealth, store_error, timeout_error};
 
 pub(super) struct Location {
     /// The client for reading and writing. Its paths are relative to the location.
@@ -19,6 +19,7 @@ pub(super) struct Location {
     /// If the location is a folder, its path. A writer that is killed leaves a temporary file there,
     /// which `objects` neither lists nor deletes.
     folder: Option<PathBuf>,
+    pub(super) health: Arc<StoreHealth>,
 }
 
 impl Location {
@@ -31,7 +32,12 @@ impl Location {
         let store = open_url_or_folder(location, environment, network)?;
         if location.contains("://") && !location.starts_with("file:") {
             let objects = PrefixStore::new(Arc::clone(&store.objects), store.root.clone());
-            return Ok(Self { objects: Arc::new(objects), store, folder: None });
+            return Ok(Self {
+                objects: Arc::new(objects),
+                store,
+                folder: None,
+                health: Arc::default(),
+            });
         }
 
         let folder = LocalFileSystem::new().path_to_filesystem(&store.root)?;
@@ -44,7 +50,7 @@ impl Location {
 
     pub(super) fn in_folder(objects: Arc<dyn ObjectStore>, folder: PathBuf) -> Self {
         let store = Store::unversioned(Arc::clone(&objects), Path::default());
-        Self { objects, store, folder: Some(folder) }
+        Self { objects, store, folder: Some(folder), health: Arc::default() }
     }
 
     /// Reads a part of an object, or returns `None` if the object is missing. The part of a truncated
@@ -89,7 +95,7 @@ impl Location {
     }
 
     pub(super) async fn delete_object(&self, name: &str) -> Result<Deletion, RecordingError> {
-        let deletion = delete(self.store.delete_object(name)).await?;
+        let deletion = self.delete(self.store.delete_object(name)).await?;
         self.delete_temporary_file(name).await?;
         Ok(deletion)
     }
@@ -102,7 +108,7 @@ impl Location {
     }
 
     pub(super) async fn delete_folder(&self, name: &str) -> Result<Deletion, RecordingError> {
-        let deletion = delete(self.store.delete_folder(name)).await?;
+        let deletion = self.delete(self.store.delete_folder(name)).await?;
         if let Some(folder) = &self.folder {
             ignore_missing(tokio::fs::remove_dir_all(folder.join(name)).await)?;
         }
@@ -113,12 +119,26 @@ impl Location {
         &self,
         name: &str,
     ) -> Result<Deletion, RecordingError> {
-        delete(self.store.delete_noncurrent_versions(name)).await
+        self.delete(self.store.delete_noncurrent_versions(name)).await
+    }
+
+    /// Deletes a probe, which is written even to a wrong store.
+    pub(super) async fn delete_probe(&self, name: &str) -> Result<Deletion, RecordingError> {
+        run_deletion(self.store.delete_object(name)).await
+    }
+
+    /// Fails in a wrong store, where a deletion would count as done although the data is still there.
+    async fn delete(
+        &self,
+        deletion: impl Future<Output = anyhow::Result<Deletion>>,
+    ) -> Result<Deletion, RecordingError> {
+        self.health.require_right_store()?;
+        run_deletion(deletion).await
     }
 }
 
 /// Runs a deletion, and describes its failure.
-async fn delete(
+async fn run_deletion(
     deletion: impl Future<Output = anyhow::Result<Deletion>>,
 ) -> Result<Deletion, RecordingError> {
     match timeout(BULK_TIMEOUT, Box::pin(deletion)).await {

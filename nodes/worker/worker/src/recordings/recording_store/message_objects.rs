@@ -244,7 +244,6 @@ impl MessageObjects for EncryptedMessageObjects {
         request(async move {
             let (name, mut is_deleted) = (object_name(tenant, &name), true);
             for location in self.journal_locations() {
-                self.store().health.require_right_store()?;
                 is_deleted &= location.delete_object(&name).await?.lock.is_none();
             }
             Ok(is_deleted)

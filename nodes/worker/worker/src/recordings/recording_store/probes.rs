@@ -46,8 +46,7 @@ impl RecordingStore {
         let path = probe_path(probe);
         let mut is_deleted = true;
         for location in self.probe_locations(probe.is_from_gateway) {
-            let deletion =
-                location.delete_object(&path).await.map_err(|error| error.to_string())?;
+            let deletion = location.delete_probe(&path).await.map_err(|error| error.to_string())?;
             is_deleted &= deletion.lock.is_none();
         }
         Ok(is_deleted)
