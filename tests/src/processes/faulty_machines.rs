@@ -56,6 +56,11 @@ impl FaultyMachines {
         Ok(fs::remove_file(self.folder.path().join(format!("{id}.stalled")))?)
     }
 
+    /// Makes the gateway `id` wait a second for each file that it opens in its spool.
+    pub fn slow_down_spool(&self, id: &str) -> anyhow::Result<()> {
+        Ok(fs::write(self.folder.path().join(format!("{id}.slow")), "")?)
+    }
+
     /// Gives the gateway `id` its own DNS server from its next start.
     pub fn set_name_server(&self, id: &str, server: std::net::IpAddr) -> anyhow::Result<()> {
         Ok(fs::write(
@@ -64,7 +69,7 @@ impl FaultyMachines {
         )?)
     }
 
-    /// Loses what the gateway or worker `id` sends to a node's port, or nothing if `port` is 0.
+    /// Loses what the gateway or worker `id` sends to a port, or nothing if `port` is 0.
     pub fn lose_traffic_to(&self, id: &str, port: u16) -> anyhow::Result<()> {
         Ok(fs::write(self.folder.path().join(format!("{id}.unheard")), port.to_string())?)
     }

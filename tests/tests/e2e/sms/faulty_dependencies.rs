@@ -204,6 +204,28 @@ fn worker_that_its_node_cannot_hear_is_replaced() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "waits for a slow link; run by `make nightly`"]
+fn worker_with_a_slow_link_to_its_node_loses_no_message() -> anyhow::Result<()> {
+    let machines = FaultyMachines::new()?;
+    let environment = machines.environment();
+    let mut it = Installation::start(DevClusterOptions { environment, ..one_node() })?;
+    let node = it.centre.cluster.process("n1")?.grpc;
+    let link = FaultyLink::start(node)?;
+    link.set(LinkState::Slow(Duration::from_millis(400)));
+
+    let mut worker = ClusterProcess::take_over(&mut it.centre.cluster, "w1")?;
+    worker.stop(nix::sys::signal::Signal::SIGTERM)?;
+    for argument in &mut worker.arguments {
+        *argument = argument.replace(&node.to_string(), &link.address.to_string());
+    }
+    // The worker also learns the node's own address.
+    machines.lose_traffic_to("w1", node.port())?;
+    worker.start()?;
+    it.wait_for_readiness("w1", true)?;
+    it.exchange_messages("slow link")
+}
+
+#[test]
 #[ignore = "waits for timeouts; run by `make nightly`"]
 fn faulty_dns_loses_no_message() -> anyhow::Result<()> {
     let machines = FaultyMachines::new()?;

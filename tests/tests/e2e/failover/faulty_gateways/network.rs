@@ -14,6 +14,7 @@ use md5::{Digest as _, Md5};
 use nix::sys::signal::Signal;
 use tests::{
     condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
+    fixtures::call_fixture::CallFixture,
     phones::sip_test_phone::TestCallState,
     servers::stoppable_servers::StoppableServer,
 };
@@ -42,10 +43,11 @@ fn drain_keeps_the_calls_for_which_the_other_gateway_has_no_ports() -> anyhow::R
     it.wait_until_both_serve()?;
 
     let (call, agent_call) = it.calls.connect_to_anna()?;
-    // With their agent and the first call, these callers need 27 ports, and each gateway has 20.
+    // With their agent and the first call, these callers need 31 ports, and each gateway has 20.
+    // More calls come back to g1 than it has free ports.
     let phone = &it.calls.boris.phone;
     let dial = |index: u16| phone.call(it.calls.cluster.sip(1 + index % 2), "5002", "1234");
-    let calls: Vec<_> = (0..24).map(dial).collect();
+    let calls: Vec<_> = (0..28).map(dial).collect();
     for call in &calls {
         phone.wait(call, "the call is answered", |call| call.state == TestCallState::Up)?;
     }
@@ -126,6 +128,30 @@ fn phone_on_a_connection_is_registered_again_after_its_gateway_was_paused() -> a
     wait_for_contact(true)?;
     drop(connection);
     wait_for_contact(false).map(drop)
+}
+
+#[test]
+#[ignore = "waits for a ring timeout; `make nightly` runs it"]
+fn caller_reaches_another_agent_if_a_phones_gateway_cannot_be_reached() -> anyhow::Result<()> {
+    let it = Installation::start()?;
+    let CallFixture { cluster, customer, boris, .. } = &it.calls;
+    cluster.apply("{ kind: Number, name: '5003', route: { queue: back } }")?;
+    let connection = TcpStream::connect(cluster.sip(2))?;
+    register(&connection, "dora", "dora-secret")?;
+    cluster.query(&["agent", "login", "dora"])?;
+    cluster.query(&["agent", "ready", "dora"])?;
+    cluster.query(&["agent", "not-ready", "boris"])?;
+
+    it.machines.lose_traffic_to("g1", cluster.sip(2).port())?;
+    let call = it.calls.dial("5003");
+    customer.wait_for_music(&[])?;
+    cluster.query_until(&["agent", "show", "dora"], |it| it.to_string().contains("reserved"))?;
+    cluster.query(&["agent", "ready", "boris"])?;
+    it.calls.check_two_way_audio(&call, boris, &boris.wait_for_new_call(0)?.id)?;
+
+    connection.set_nonblocking(true)?;
+    ensure!(connection.peek(&mut [0]).is_err(), "the INVITE has reached the phone at g2");
+    Ok(())
 }
 
 /// Registers a contact that, like a browser's, is reachable only over this connection.

@@ -11,7 +11,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 use nix::sys::signal::Signal;
 use tests::{
-    condition_polling::{DEFAULT_TIMEOUT, wait_for},
+    condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
     phones::sip_test_phone::CallAnswerPolicy,
     servers::stoppable_servers::StoppableServer,
 };
@@ -165,6 +165,20 @@ fn failed_disk_keeps_no_gateway_from_playing_prompts_or_stopping() -> anyhow::Re
     let _call = it.calls.dial("112");
     it.calls.customer.wait_for_music(&[])?;
     it.gateways[0].stop(Signal::SIGTERM)
+}
+
+#[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
+fn slow_spool_loses_no_audio_and_turns_nobody_away() -> anyhow::Result<()> {
+    let mut it = Installation::start()?;
+    it.machines.slow_down_spool("g1")?;
+    let (call, agent_call) = it.calls.connect_to_anna()?;
+    let id = it.calls.call_id()?;
+    hold_for("g1 serves", 2 * super::COMPARISON_TIME, || it.is_serving(1))?;
+    it.calls.hang_up(&call, &it.calls.anna, &agent_call)?;
+    let recording = download(&it.calls.cluster, &id, DEFAULT_TIMEOUT, |_| true)?;
+    ensure!(recording.gaps.is_empty(), "{}", recording.details);
+    Ok(())
 }
 
 #[test]

@@ -3,12 +3,17 @@
 use std::{io::Read as _, net::TcpStream, time::Duration};
 
 use anyhow::{bail, ensure};
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use nix::sys::{
+    resource::{Resource, getrlimit, setrlimit},
+    signal::Signal,
+};
 use tests::{
     condition_polling::{DEFAULT_TIMEOUT, wait_for},
     fixtures::{alert_fixture::TWO_MINUTES, call_fixture::CallFixture},
+    http_client,
     phones::sip_test_phone::{CallEndReason, TestCallState, TestPhoneCall},
     processes::{
+        cluster_process::ClusterProcess,
         dev_cluster::DevClusterOptions,
         faulty_machines::{FaultyMachines, exhaust_file_descriptors},
     },
@@ -112,6 +117,30 @@ fn overloaded_gateway() -> anyhow::Result<()> {
         it.cluster.resume("g1").ok()?;
         (it.customer.phone.count(is_refused) > 0).then_some(())
     })?;
+    silent.fire_within(TWO_MINUTES)?;
+
+    let overload = ["call", "list", "--refused", "--cause", "overload"];
+    it.cluster.query_until(&overload, |rows| rows[0].is_object()).map(drop)
+}
+
+#[test]
+#[ignore = "takes minutes; `make nightly` runs it"]
+fn overloaded_media_threads() -> anyhow::Result<()> {
+    let (mut it, alerts) = start(DevClusterOptions { rtp_ports: 100, ..with_trunk("") })?;
+    let mut gateway = ClusterProcess::take_over(&mut it.cluster, "g1")?;
+    gateway.stop(Signal::SIGKILL)?;
+    gateway.arguments.push("--media-load-max=1".to_owned());
+    gateway.start()?;
+    let http = it.cluster.http_address("g1")?;
+    wait_for("g1 is ready", || http_client::is_ready(http).ok()?.then_some(()))?;
+
+    let silent = alerts.silent(&["CordboardCallsRefused"])?;
+    // The load is an average, so it follows the calls with a delay.
+    for _ in (0..3 * CALLS_MAX).take_while(|_| it.customer.phone.count(is_refused) == 0) {
+        drop(it.dial("5000"));
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    ensure!(it.customer.phone.count(is_refused) > 0, "the calls did not overload the gateway");
     silent.fire_within(TWO_MINUTES)?;
 
     let overload = ["call", "list", "--refused", "--cause", "overload"];
