@@ -181,7 +181,8 @@ fn operator_sees_the_spool_of_a_draining_and_a_stopped_gateway() -> anyhow::Resu
 
     // A file in the place of the store's folder makes every upload fail.
     let store = it.cluster.dir().join("recordings");
-    fs::remove_dir_all(&store)?;
+    let moved = store.with_extension("moved");
+    fs::rename(&store, &moved)?;
     fs::write(&store, "")?;
     let (call, anna_call) = it.connect_to_anna()?;
     it.hang_up(&call, &it.anna, &anna_call)?;
@@ -204,6 +205,7 @@ fn operator_sees_the_spool_of_a_draining_and_a_stopped_gateway() -> anyhow::Resu
     it.cluster.query_until(&["gateway", "list"], |it| it[0]["up"] == false && has_spool(it))?;
 
     fs::remove_file(&store)?;
+    fs::rename(&moved, &store)?;
     it.cluster.restart("g1")?;
     let is_uploaded = |it: &Value| it[0]["up"] == true && it[0]["spool_bytes"] == 0;
     it.cluster.query_until(&["gateway", "list"], is_uploaded)?;

@@ -143,7 +143,15 @@ impl RecordingStore {
         self.health.require_right_store()?;
         let result = request(verb, limit, reading).await;
         self.health.record_read(result.as_ref().err());
-        result
+        self.confirm_mounts(result?).await
+    }
+
+    async fn confirm_mounts<T>(&self, result: T) -> Result<T, RecordingError> {
+        self.main.confirm_mount().await?;
+        if let Some(chunk_store) = &self.chunk_store {
+            chunk_store.confirm_mount().await?;
+        }
+        Ok(result)
     }
 
     /// Runs a request that writes, and records its outcome.
@@ -155,7 +163,7 @@ impl RecordingStore {
         self.health.require_right_store()?;
         let result = request("write to", limit, writing).await;
         self.health.record_write(result.as_ref().err());
-        result
+        self.confirm_mounts(result?).await
     }
 }
 

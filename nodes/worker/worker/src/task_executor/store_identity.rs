@@ -43,7 +43,8 @@ impl TaskExecutor {
         }
     }
 
-    /// Reports the worker's own markers, and records whether its stores lack an older one of the `others`.
+    /// Reports the worker's own markers, and records whether its stores lack one of them, or an older one
+    /// of the `others`.
     pub(super) async fn compare_store(&self, others: &[String]) -> Result<(), String> {
         let (Some(archive), Some(history)) = (&self.recordings, &self.history) else {
             return Ok(());
@@ -58,13 +59,15 @@ impl TaskExecutor {
 
         let own = archive.own_store_markers(database_id).await?;
         self.metrics.health.set_store_markers(&own);
-        if others.is_empty() {
+
+        let expected = store_markers::oldest(own.iter().chain(others));
+        let missing = archive.missing_store_marker(&expected).await?;
+        // A worker that is alone can only tell that its own marker is back.
+        let was_missing =
+            |it: &String| self.wrong_store() == Some(store_markers::describe_missing(it));
+        if missing.is_none() && others.is_empty() && !own.iter().any(was_missing) {
             return Ok(());
         }
-
-        let mut expected = store_markers::oldest(own.iter().chain(others));
-        expected.retain(|marker| !own.contains(marker));
-        let missing = archive.missing_store_marker(&expected).await?;
         let cause = missing.as_deref().map(store_markers::describe_missing);
         self.metrics
             .health

@@ -4,12 +4,16 @@ use std::{
     fs,
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpListener},
+    process::Command,
     thread,
     time::Duration,
 };
 
 use anyhow::{Context as _, ensure};
-use nix::sys::signal::Signal;
+use nix::{
+    fcntl::{AT_FDCWD, RenameFlags, renameat2},
+    sys::signal::Signal,
+};
 use tests::{
     condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
     phones::sip_test_phone::CallAnswerPolicy,
@@ -132,6 +136,40 @@ fn outage_of_the_store_turns_no_call_away() -> anyhow::Result<()> {
     it.check_both_keep_serving(COMPARISON_TIME)?;
     it.restart(2, &[])?;
     it.wait_until_both_serve()
+}
+
+#[test]
+fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::Result<()> {
+    let it = Installation::start()?;
+    let cluster = &it.calls.cluster;
+    let (call, agent_call) = it.calls.connect_to_anna()?;
+    let call_id = it.calls.call_id()?;
+    it.calls.hang_up(&call, &it.calls.anna, &agent_call)?;
+    let recording = download(cluster, &call_id, DEFAULT_TIMEOUT, |_| true)?.details;
+    let delete =
+        ["recording", "delete", recording["id"].as_str().context("it has an ID")?, "--yes"];
+
+    let [mount, other] = ["recordings", "other"].map(|name| cluster.dir().join(name));
+    let has_file = || {
+        let found = Command::new("find").arg(&mount).args(["-name", "*.ogg.enc"]).output();
+        found.map(|it| !it.stdout.is_empty())
+    };
+    let swap = || renameat2(AT_FDCWD, &mount, AT_FDCWD, &other, RenameFlags::RENAME_EXCHANGE);
+    wait_for("the store is marked", || mount.join("recordings/markers").exists().then_some(()))?;
+    ensure!(has_file()?);
+    fs::create_dir(&other)?;
+
+    swap()?;
+    ensure!(!cluster.cordctl(&delete)?.status.success(), "the bare folder took the deletion");
+    it.wait_for_status("dependencies", "is not the cluster's store")?;
+    let is_unmarked = || !mount.join("recordings/markers").exists();
+    hold_for("the bare folder does not become the store", COMPARISON_TIME, is_unmarked)?;
+
+    swap()?;
+    wait_for("the audio is deleted", || {
+        cluster.cordctl(&delete).ok()?;
+        (!has_file().ok()?).then_some(())
+    })
 }
 
 #[test]

@@ -1,6 +1,13 @@
 //! One bucket or folder of the recording store.
 
-use std::{fs, io::ErrorKind, ops::Range, path::PathBuf, sync::Arc, time::SystemTime};
+use std::{
+    fs,
+    io::ErrorKind,
+    ops::Range,
+    path::PathBuf,
+    sync::{Arc, Mutex, PoisonError},
+    time::SystemTime,
+};
 
 use anyhow::Context as _;
 use object_storage::{Deletion, Environment, NetworkSettings, Store, open_url_or_folder};
@@ -19,6 +26,8 @@ pub(super) struct Location {
     /// If the location is a folder, its path. A writer that is killed leaves a temporary file there,
     /// which `objects` neither lists nor deletes.
     folder: Option<PathBuf>,
+    /// The marker that the folder has had. Nothing expires in a folder, so only a lost mount removes it.
+    marker: Mutex<Option<String>>,
     pub(super) health: Arc<StoreHealth>,
 }
 
@@ -36,6 +45,7 @@ impl Location {
                 objects: Arc::new(objects),
                 store,
                 folder: None,
+                marker: Mutex::default(),
                 health: Arc::default(),
             });
         }
@@ -50,7 +60,32 @@ impl Location {
 
     pub(super) fn in_folder(objects: Arc<dyn ObjectStore>, folder: PathBuf) -> Self {
         let store = Store::unversioned(Arc::clone(&objects), Path::default());
-        Self { objects, store, folder: Some(folder), health: Arc::default() }
+        Self {
+            objects,
+            store,
+            folder: Some(folder),
+            marker: Mutex::default(),
+            health: Arc::default(),
+        }
+    }
+
+    pub(super) fn remember_marker(&self, marker: &str) {
+        *self.marker.lock().unwrap_or_else(PoisonError::into_inner) = Some(marker.to_owned());
+    }
+
+    /// If the location is a folder that no longer has its marker, returns that.
+    pub(super) async fn lost_marker(&self) -> Option<String> {
+        let folder = self.folder.as_ref()?;
+        let marker = self.marker.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+        let exists = tokio::fs::try_exists(folder.join(&marker)).await;
+        matches!(exists, Ok(false)).then_some(marker)
+    }
+
+    /// Fails if the request that has just succeeded went to the bare folder of a lost mount.
+    pub(super) async fn confirm_mount(&self) -> Result<(), RecordingError> {
+        let lost = Box::pin(timeout(BULK_TIMEOUT, self.lost_marker())).await;
+        let lost = lost.map_err(|_| timeout_error("read from", BULK_TIMEOUT))?;
+        lost.map_or(Ok(()), |marker| Err(self.health.record_lost_mount(&marker)))
     }
 
     /// Reads a part of an object, or returns `None` if the object is missing. The part of a truncated
@@ -133,7 +168,8 @@ impl Location {
         deletion: impl Future<Output = anyhow::Result<Deletion>>,
     ) -> Result<Deletion, RecordingError> {
         self.health.require_right_store()?;
-        run_deletion(deletion).await
+        let deletion = run_deletion(deletion).await?;
+        self.confirm_mount().await.map(|()| deletion)
     }
 }
 

@@ -18,17 +18,20 @@ impl RecordingStore {
             let folder = store_markers::folder(is_chunk_store, database_id);
             let listing = location.objects.list(Some(&Path::from(folder.as_str())));
             let found: Vec<ObjectMeta> = listing.try_collect().await?;
-            markers.extend(found.iter().map(|object| object.location.to_string()).min());
+            let found = found.iter().map(|object| object.location.to_string()).min();
 
-            if found.is_empty() {
-                let marker = store_markers::new_path(
-                    &folder,
-                    history_db::clock::now_ms(),
-                    fastrand::u32(..),
-                );
-                location.objects.put(&Path::from(marker.as_str()), PutPayload::new()).await?;
-                markers.push(marker);
-            }
+            // A bare folder must not become the store, but one that is mounted late has an older marker.
+            let marker = match found.into_iter().chain(location.lost_marker().await).min() {
+                Some(marker) => marker,
+                None => {
+                    let now_ms = history_db::clock::now_ms();
+                    let marker = store_markers::new_path(&folder, now_ms, fastrand::u32(..));
+                    location.objects.put(&Path::from(marker.as_str()), PutPayload::new()).await?;
+                    marker
+                }
+            };
+            location.remember_marker(&marker);
+            markers.push(marker);
         }
         Ok(markers)
     }

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use health::{DependencyKind, HealthTracker};
+use health::{DependencyKind, HealthTracker, store_markers};
 
 use super::RecordingError;
 
@@ -24,6 +24,12 @@ impl StoreHealth {
     pub(super) fn require_right_store(&self) -> Result<(), RecordingError> {
         let mismatch = self.tracker.mismatch(&DependencyKind::RecordingStore.single());
         mismatch.map_or(Ok(()), |cause| Err(RecordingError::Temporary(cause)))
+    }
+
+    pub(super) fn record_lost_mount(&self, marker: &str) -> RecordingError {
+        let cause = store_markers::describe_missing(marker);
+        self.tracker.record_mismatch(DependencyKind::RecordingStore.single(), Some(&cause));
+        RecordingError::Temporary(cause)
     }
 
     pub(super) fn record_read(&self, error: Option<&RecordingError>) {
