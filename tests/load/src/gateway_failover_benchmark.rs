@@ -98,7 +98,8 @@ fn established(options: &LoadTestOptions, mode: GatewayShutdownMode) -> anyhow::
         }
         GatewayShutdownMode::Drained => {
             cluster.cordctl(&["gateway", "drain", VICTIM, "--deadline", "30s"])?;
-            Some(began.elapsed())
+            // The command returns when the gateway has been empty for this long.
+            Some(began.elapsed().saturating_sub(Duration::from_secs(5)))
         }
     };
     let old = cluster.sip;

@@ -8,6 +8,7 @@ use std::{
     net::{Ipv4Addr, SocketAddr},
     sync::Arc,
     thread,
+    time::Instant,
 };
 
 use anyhow::{Context as _, ensure};
@@ -128,9 +129,20 @@ impl Installation {
             calls.push((route, sbc));
         }
 
+        let began = Instant::now();
         fault()?;
+        thread::scope(|scope| {
+            let waiters: Vec<_> =
+                calls.iter().map(|(_, sbc)| scope.spawn(|| sbc.wait_for_audio(1))).collect();
+            waiters.into_iter().try_for_each(|it| it.join().ok().context("the thread ends")?)
+        })?;
+        eprintln!(
+            "{} routes had audio from the new gateway within {} ms",
+            calls.len(),
+            began.elapsed().as_millis()
+        );
+
         for (route, sbc) in &calls {
-            sbc.wait_for_audio(1)?;
             let log = sbc.log();
             let reconnections = usize::from(route.transport != "udp");
             ensure!(log.reconnections == reconnections && !log.is_hung_up, "{route:?}: {log:?}");
@@ -220,6 +232,8 @@ fn drain_keeps_an_unreachable_call_until_its_deadline() -> anyhow::Result<()> {
         })?;
         sbc.wait_for_audio(1)?;
         ensure!(sbc.log().reconnections == 0 && !sbc.log().is_hung_up, "{:?}", sbc.log());
+
+        ensure!(!patient.is_finished(), "the drain ended before the call had come back");
 
         sbc.listen()?;
         let report = it.doctor()?;

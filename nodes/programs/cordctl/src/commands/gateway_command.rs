@@ -84,6 +84,9 @@ cordctl gateway drain g1 --undo
 
 /// Interval at which a draining gateway is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a gateway must have had no call. Another gateway returns one after two seconds, or
+/// later if it is taking over thousands.
+const RETURN_PERIOD: Duration = Duration::from_secs(5);
 
 impl_to_json! { GatewayInfo as it =>
     id, sip, up, legs, since_ms, calls, draining, overloaded = it.up && it.overloaded, spool_bytes,
@@ -148,12 +151,22 @@ async fn drain(
     let request = DrainGatewayRequest { id: id.to_owned(), undo, by: current_user(), force: false };
     let mut gateway = cluster.send(&what, request.clone(), AdminClient::drain_gateway).await?;
     let mut reported = String::new();
-    while !undo && let Some(left) = left_to_drain(&gateway) {
-        if left != reported {
-            eprintln!("cordctl: {what}: {left} left");
-            reported.clone_from(&left);
+    let mut had_calls_at = Instant::now();
+    loop {
+        if gateway.calls > 0 {
+            had_calls_at = Instant::now();
         }
-        if Instant::now() >= until {
+        let left = left_to_drain(&gateway);
+        let may_get_calls_back = gateway.up && had_calls_at.elapsed() < RETURN_PERIOD;
+        if undo || (left.is_none() && !may_get_calls_back) {
+            break;
+        }
+
+        if let Some(left) = left.as_ref().filter(|left| **left != reported) {
+            eprintln!("cordctl: {what}: {left} left");
+            reported.clone_from(left);
+        }
+        if let Some(left) = left.filter(|_| Instant::now() >= until) {
             if gateway.up && gateway.calls > 0 {
                 eprintln!(
                     "cordctl: {what}: the deadline has passed; forcing the calls to fail over"

@@ -65,5 +65,6 @@ fn progress(copy: &DatabaseCopy) -> String {
         State::Verifying => ("verified", copy.rows_verified),
         _ => ("copied", copy.rows_copied),
     };
-    format!("{verb} {rows} of {} rows ({})", copy.rows_total, sanitize(&copy.table))
+    let count = format!("{verb} {rows} of {} rows", copy.rows_total);
+    if copy.table.is_empty() { count } else { format!("{count} ({})", sanitize(&copy.table)) }
 }
