@@ -78,25 +78,40 @@ function listen() {
   const samples = [];
   let clockMs = 0;
 
+  /** @type {ScriptProcessorNode} */
+  let processor;
+  /** @type {MediaStreamAudioSourceNode | undefined} */
+  let source;
+
   Object.defineProperty(HTMLMediaElement.prototype, 'srcObject', {
     ...property,
     set(/** @type {MediaStream | null} */ stream) {
       property?.set?.call(this, stream);
-      void audio?.close();
-      audio = stream ? new AudioContext({ sampleRate: 8000 }) : undefined;
-      if (!stream || !audio) return;
-
-      // The desk's Content Security Policy would refuse the script of an audio worklet.
-      const processor = audio.createScriptProcessor(1024, 1, 1);
-      processor.onaudioprocess = ({ inputBuffer }) => {
-        samples.push(...Array.from(inputBuffer.getChannelData(0), (sample) => Math.round(32_000 * Math.max(-1, Math.min(1, sample)))));
-        const packets = samples.splice(0, samples.length - (samples.length % PACKET_SAMPLES));
-        // The samples are a steadier clock than this callback, unless the page has lost some.
-        clockMs += packets.length / 8;
-        if (Math.abs(Date.now() - clockMs) > 400) clockMs = Date.now();
-        Reflect.get(window, 'reportAudio')({ until_ms: clockMs, samples: packets });
-      };
-      audio.createMediaStreamSource(stream).connect(processor).connect(audio.destination);
+      source?.disconnect();
+      source = stream ? (audio ??= start()).createMediaStreamSource(stream) : undefined;
+      source?.connect(processor);
+      // A stream that replaces another continues in the same context, so that the gap between them is measured.
+      queueMicrotask(() => {
+        if (source) return;
+        void audio?.close();
+        audio = undefined;
+      });
     },
   });
+
+  function start() {
+    const context = new AudioContext({ sampleRate: 8000 });
+    // The desk's Content Security Policy would refuse the script of an audio worklet.
+    processor = context.createScriptProcessor(1024, 1, 1);
+    processor.onaudioprocess = ({ inputBuffer }) => {
+      samples.push(...Array.from(inputBuffer.getChannelData(0), (sample) => Math.round(32_000 * Math.max(-1, Math.min(1, sample)))));
+      const packets = samples.splice(0, samples.length - (samples.length % PACKET_SAMPLES));
+      // The samples are a steadier clock than this callback, unless the page has lost some.
+      clockMs += packets.length / 8;
+      if (Math.abs(Date.now() - clockMs) > 400) clockMs = Date.now();
+      Reflect.get(window, 'reportAudio')({ until_ms: clockMs, samples: packets });
+    };
+    processor.connect(context.destination);
+    return context;
+  }
 }

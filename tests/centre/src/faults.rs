@@ -278,6 +278,8 @@ fn shift_clocks(installation: &mut Installation, offset_s: i64) -> anyhow::Resul
         let changed = installation::set_retention(cluster, extra_days);
         thread::sleep(FAULT_LENGTH / 2);
         cluster.clocks[node].set_offset(0)?;
+        // libfaketime caches the offset for a second, and two wrong clocks would be a majority.
+        thread::sleep(Duration::from_secs(3));
 
         changed?;
         let measured_s = measured_s?;

@@ -99,7 +99,9 @@ fn stored(day: &Timeline<'_>, leg: &Leg<'_>) -> Vec<(u64, u64, u64)> {
 
 fn tolerance_ms(day: &Timeline<'_>, call: &Leg<'_>) -> u64 {
     let faults = [Fault::GatewaySigkill, Fault::DiskHang];
-    let is_hit = faults.into_iter().any(|fault| day.touches(&call.time, fault, FAULT_TOLERANCE_MS));
+    // A call's last chunk is uploaded just after its end.
+    let time = call.time.start..call.time.end + TIME_TOLERANCE_MS;
+    let is_hit = faults.into_iter().any(|fault| day.touches(&time, fault, FAULT_TOLERANCE_MS));
     if is_hit { FAULT_TOLERANCE_MS } else { TIME_TOLERANCE_MS }
 }
 
