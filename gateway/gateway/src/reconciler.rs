@@ -8,6 +8,7 @@
 //! `sip_events.rs` turns SIP events into commands for the shard, `desired_leg_state.rs` applies leg
 //! orders, and `command_replies.rs` handles the replies to commands.
 
+mod browser_handover;
 mod call_leg;
 mod call_refusals;
 mod call_returns;
@@ -51,6 +52,7 @@ use sip::{
 };
 
 use self::{
+    browser_handover::BrowserHandovers,
     call_leg::{CallLeg, LegAcceptanceStatus},
     call_returns::CallReturns,
     campaign_legs::CampaignLegs,
@@ -237,6 +239,7 @@ pub(crate) struct LegReconciler {
     /// respond. After the deadline, the other parties hear music.
     reachability_deadlines: VecDeque<(u64, MediaLegId)>,
     returns: CallReturns,
+    browser_handovers: BrowserHandovers,
     webrtc_deadlines: WebrtcDeadlines,
     /// The new calls that the cluster has accepted, as (deadline, leg, generation). If the cluster
     /// has sent no desired state for a call by its deadline, the call is reported as lost.
@@ -288,6 +291,7 @@ impl LegReconciler {
             yielded: VecDeque::new(),
             reachability_deadlines: VecDeque::new(),
             returns: CallReturns::default(),
+            browser_handovers: BrowserHandovers::default(),
             webrtc_deadlines: WebrtcDeadlines::default(),
             first_order_deadlines: VecDeque::new(),
             uncertain_leases: BTreeSet::new(),
@@ -418,7 +422,8 @@ impl LegReconciler {
             }
             MediaEvent::RtpResumed { key } => self.mark_reachable(now_ms, key),
             MediaEvent::WebrtcConnection { key, connected } => {
-                self.on_webrtc_connection(now_ms, key, connected)
+                self.on_webrtc_connection(now_ms, key, connected);
+                self.process_effects(now_ms);
             }
         }
     }
@@ -437,6 +442,7 @@ impl LegReconciler {
         }
         self.expire_queued_ends(now_ms);
         self.close_yielded(now_ms);
+        self.expire_browser_waits(now_ms);
         self.mark_unreachable_legs(now_ms);
         self.return_unreached_calls(now_ms);
         self.end_unconnected_legs(now_ms);
@@ -470,6 +476,7 @@ impl LegReconciler {
             failover,
             self.unanswered.due_ms(),
             self.returns.due_ms(),
+            self.browser_handovers.due_ms(),
             self.webrtc_deadlines.due_ms(),
             self.recording_controls.due_ms(),
             first(&self.yielded),

@@ -323,6 +323,26 @@ test('a call continues after a gateway failover', async () => {
   await hangUpRemotely(dialog, next);
 });
 
+for (const connects of [true, false]) {
+  test(`a drained call keeps its audio connection until ${connects ? 'the new one works' : 'it ends'}`, async (t) => {
+    const dialog = await answerIncomingCall();
+    const gateway = activeGateway();
+    const before = peers.at(-1);
+    network.blocked = true;
+    t.after(() => { network.blocked = false; });
+    gateway.request('INVITE', 10_001, dialog, sdp('next'));
+    await gateway.waitFor('200 INVITE');
+    gateway.request('ACK', 10_001, dialog);
+    assert.equal(before.connectionState, 'connected');
+
+    if (connects) {
+      Object.assign(peers.at(-1), { connectionState: 'connected' }).onconnectionstatechange();
+      assert.equal(before.connectionState, 'closed');
+    }
+    await hangUpRemotely(dialog);
+  });
+}
+
 test('an unplugged microphone is replaced and stays muted', async () => {
   const dialog = await answerIncomingCall();
   phone.mute(true);

@@ -80,7 +80,11 @@ impl FailoverQueue {
         while batch.len() < LEGS_PER_BATCH
             && let Some(call) = self.calls.pop_front()
         {
-            let (tenant, orders) = self.orders.remove(&call).unwrap_or_default();
+            let (tenant, mut orders) = self.orders.remove(&call).unwrap_or_default();
+            // In a drain, registered phones come first, because the other legs wait for a browser.
+            orders.sort_by_key(|order| {
+                order.ways.is_empty() || !order.takeover.as_ref().is_some_and(|it| it.may_return)
+            });
             batch.extend(orders.into_iter().map(|order| (tenant, order)));
         }
         self.next_ms = now_ms + BATCH_INTERVAL_MS;
@@ -295,13 +299,20 @@ impl LegReconciler {
             }
             return self.end_leg(now_ms, key, v1::EndCause::Media, 503, "");
         };
+        if may_return {
+            return self.redirect_after_browser(now_ms, id, media);
+        }
+        self.redirect_media(now_ms, id, media);
+    }
+
+    pub(super) fn redirect_media(&mut self, now_ms: u64, id: LegId, media: LocalMedia) {
         if let Some(media) = self.endpoint.remote_media(id).cloned() {
             self.connect_media(id, &media);
         }
         // A browser may first have to reconnect its WebSocket.
         self.await_webrtc(now_ms + sip::RECONNECT_TIMEOUT_MS, id);
         if self.endpoint.reoffer(TimestampMs(now_ms), id, media).is_err() {
-            self.on_leg_ended(key, v1::EndCause::Lost, 0);
+            self.on_leg_ended(super::sip_events::key(id), v1::EndCause::Lost, 0);
         }
     }
 

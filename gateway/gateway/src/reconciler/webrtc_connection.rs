@@ -80,6 +80,7 @@ impl LegReconciler {
         if connected {
             leg.webrtc = WebrtcState::Connected;
             self.webrtc_deadlines.remove(key);
+            self.stop_waiting_for_browser(now_ms, key.call);
             if was_held {
                 self.submit_answer(id, self.endpoint.dialog_state(id).unwrap_or_default());
             }

@@ -240,7 +240,7 @@ export class Call {
   }
 
   #newRtc() {
-    return new RtcSession(this.context.onTrack, this.context.iceServers);
+    return new RtcSession(this.context.onTrack, this.context.iceServers, this.#rtc?.hasConnected ?? false);
   }
 
   #createRtc() {
@@ -250,7 +250,7 @@ export class Call {
   /** @param {RtcSession} rtc */
   #setRtc(rtc) {
     this.#hadMedia ||= this.#rtc?.hasConnected ?? false;
-    if (rtc !== this.#rtc) this.#rtc?.close();
+    if (this.#rtc && rtc !== this.#rtc) rtc.replace(this.#rtc);
     this.#quality = new QualityMonitor();
     return this.#rtc = rtc;
   }

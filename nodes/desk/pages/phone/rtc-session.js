@@ -15,16 +15,35 @@ export class RtcSession {
   askedForOpus = false;
   #connection;
   #iceServers;
+  /** The session that this one replaces, and that carries the audio until this one has connected. @type {RtcSession | undefined} */
+  #previous;
+  /** Plays the track that has been waiting for the connection. @type {(() => void) | undefined} */
+  #startPlayback;
 
   /**
    * @param {(track: MediaStreamTrack) => void} onTrack
    * @param {() => RTCIceServer[]} iceServers returns the TURN servers with their current credentials
+   * @param {boolean} isReplacement whether another session is playing the call's audio
    */
-  constructor(onTrack, iceServers) {
+  constructor(onTrack, iceServers, isReplacement) {
     this.#iceServers = iceServers;
     this.#connection = new RTCPeerConnection({ bundlePolicy: 'max-bundle', iceServers: iceServers() });
-    this.#connection.ontrack = ({ track }) => onTrack(track);
-    this.#connection.onconnectionstatechange = () => { this.hasConnected ||= this.#connection.connectionState === 'connected'; };
+    this.#connection.ontrack = ({ track }) => {
+      if (isReplacement && !this.hasConnected) this.#startPlayback = () => onTrack(track);
+      else onTrack(track);
+    };
+    this.#connection.onconnectionstatechange = () => {
+      if (this.hasConnected || this.#connection.connectionState !== 'connected') return;
+      this.hasConnected = true;
+      this.#startPlayback?.();
+      this.#previous?.close();
+    };
+  }
+
+  /** Closes the previous session, but not before this one can carry the audio. @param {RtcSession} previous */
+  replace(previous) {
+    if (previous.hasConnected && !this.hasConnected) this.#previous = previous;
+    else previous.close();
   }
 
   /** Returns the most likely reason why the media is not connected. @returns {MediaFailure} */
@@ -101,6 +120,7 @@ export class RtcSession {
   }
 
   close() {
+    this.#previous?.close();
     this.#connection.ontrack = null;
     this.#connection.close();
   }
