@@ -3,7 +3,7 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError, atomic::AtomicBool},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicBool},
 };
 
 use proto::v1::GatewayFault;
@@ -20,6 +20,8 @@ pub(crate) struct OwnFaults {
     pub(crate) is_cut_off: AtomicBool,
     /// True if the gateway has never written to the recording store, and no outage explains that.
     pub(crate) is_store_unproven: AtomicBool,
+    /// False until the first attempt to load the prompts has ended. Callers would hear tones before that.
+    pub(crate) has_prompts: Arc<AtomicBool>,
     /// Asks the uploader to try the recording store.
     pub(crate) store_probe: Notify,
     /// The markers of the workers' stores. Each report to the nodes renews them.

@@ -4,7 +4,7 @@ use std::{
     collections::HashSet,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
 };
 
@@ -36,9 +36,6 @@ pub(crate) struct GatewayStatus {
     pub(crate) time_offset: ClusterTimeOffset,
     pub(crate) cluster_tls: ClusterTls,
     pub(crate) sip_tls: Option<SipTls>,
-    /// True once the first attempt to load the prompts has finished. Before that, callers would
-    /// hear fallback tones.
-    pub(crate) prompts_loaded: Arc<AtomicBool>,
 }
 
 impl GatewayStatus {
@@ -63,7 +60,7 @@ impl GatewayStatus {
         let drained = shards.iter().filter(|(_, shard)| shard.is_draining());
         let drained = drained
             .map(|(tenant, _)| format!("drained: shard {tenant} sends no calls to this gateway"));
-        let prompts_loading = (!self.prompts_loaded.load(Ordering::Relaxed))
+        let prompts_loading = (!self.metrics.faults.has_prompts.load(Ordering::Relaxed))
             .then(|| "prompts are still loading".to_owned());
         failed_listeners
             .chain(leaderless)

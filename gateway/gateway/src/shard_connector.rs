@@ -35,9 +35,14 @@ pub(crate) fn has_any_leader(shards: &ShardConnections) -> bool {
     shards.load().values().any(ShardConnection::in_sync)
 }
 
-/// Returns true if the gateway is faulty, and leaves new calls to another that can take them.
+/// Returns true if the gateway is faulty or starting, and leaves new calls to another that can take them.
 pub(crate) fn has_healthier_peer(shards: &ShardConnections, faults: &OwnFaults) -> bool {
     let shards = shards.load();
+    let is_starting = !faults.has_prompts.load(Ordering::Relaxed);
+    if is_starting && !shards.values().any(ShardConnection::is_only_gateway) {
+        return true;
+    }
+
     let mut connected = shards.values().filter(|shard| shard.in_sync()).peekable();
     match connected.peek() {
         Some(_) => connected.all(ShardConnection::has_healthier_peer),

@@ -374,7 +374,7 @@ impl GatewayStartupContext {
             nodes: self.config.nodes.clone(),
             channels: self.directory_channels.clone(),
             changed: Arc::clone(&changed),
-            loaded_once: Arc::clone(&self.status.prompts_loaded),
+            loaded_once: Arc::clone(&self.status.metrics.faults.has_prompts),
         };
         self.tasks.spawn(prompt_loader.run());
         self.tasks.spawn(sync_directory(
@@ -514,7 +514,6 @@ fn new_status(
         time_offset: ClusterTimeOffset::default(),
         cluster_tls: config.trust.clone(),
         sip_tls: tls.cloned(),
-        prompts_loaded: Arc::default(),
     })
 }
 

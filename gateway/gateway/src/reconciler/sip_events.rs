@@ -1,6 +1,8 @@
 //! Translates the SIP endpoint's events, such as an incoming INVITE or REGISTER, into commands for
 //! the cluster and calls to the media plane.
 
+use std::sync::atomic::Ordering;
+
 use bytes::Bytes;
 use cluster_version::Feature;
 use media::{InfoDigit, MediaLegId, RtpEndpoint, SdesKeys, WebrtcParameters};
@@ -354,10 +356,12 @@ impl LegReconciler {
             leg.acceptance = LegAcceptanceStatus::Unknown;
         }
         self.config.metrics.calls_refused.inc_by(u64::from(!is_left_to_peer));
+        let has_prompts = self.config.metrics.faults.has_prompts.load(Ordering::Relaxed);
         let reason = match trunk_error {
             _ if media_blocked => RefusalReason::MEDIA_ADDRESS,
             Some(error) => RefusalReason::of_trunk_limit(error),
             None if self.drain_state != GatewayDrainState::Serving => RefusalReason::DRAINING,
+            None if is_left_to_peer && !has_prompts => RefusalReason::STARTING,
             None if is_left_to_peer => RefusalReason::FAULTY,
             None if is_full => RefusalReason::GATEWAY_FULL,
             None => RefusalReason::CLUSTER_UNAVAILABLE,

@@ -115,3 +115,31 @@ async fn prompt_counts_as_missing_while_it_is_downloaded() {
     assert!(metrics.lines().any(|line| line == "cordboard_gateway_prompts_missing 1"), "{metrics}");
     gateway.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn starting_gateway_takes_no_call_before_it_has_its_prompts() {
+    let silent_node = tokio::net::TcpListener::bind(crate::INTERNAL_ADDRESS).await.unwrap();
+    let cluster = MockCluster::start(1).await;
+    cluster.edit_config(|view| {
+        view.shards[0].endpoints.push(silent_node.local_addr().unwrap().to_string());
+        for index in 0..20 {
+            let wordings = vec![Default::default()];
+            view.prompts.push(PromptAudioFiles { shard: 1, name: format!("p{index}"), wordings });
+            view.prompts[index].wordings[0].sound = format!("{index:064}");
+        }
+    });
+    cluster.set_other_gateways(1);
+    let gateway = gateway::Gateway::start(config(&cluster)).await.unwrap();
+    wait_until("the Watch stream", || cluster.watches().pop()).await;
+    let mut caller = SipPeer::udp(gateway.sip()).await;
+    caller.send(&caller.invite("early", "5000")).await;
+    caller.expect("SIP/2.0 503").await;
+    let metrics = http_get(gateway.http().unwrap(), "/metrics").await;
+    assert!(metrics.contains("cordboard_gateway_calls_offered_total 0"), "{metrics}");
+
+    drop(silent_node);
+    wait_until("the gateway is ready", || gateway.is_ready().then_some(())).await;
+    caller.send(&caller.invite("later", "5000")).await;
+    assert_eq!(cluster.wait_for_offer().await.number, "5000");
+    gateway.stop().await;
+}

@@ -67,6 +67,7 @@ struct MockClusterState {
     owners: BTreeMap<u64, (String, u32)>,
     /// True if the gateways are being drained.
     draining: bool,
+    other_gateways: u32,
     /// How far the shard's clock is ahead of the system clock. If unset, keep-alives have no time.
     clock_skew_ms: Option<i64>,
     revision: u64,
@@ -159,6 +160,10 @@ impl MockCluster {
 
     fn lock(&self) -> MutexGuard<'_, MockClusterState> {
         self.inner.lock().unwrap()
+    }
+
+    pub fn set_other_gateways(&self, count: u32) {
+        self.lock().other_gateways = count;
     }
 
     /// Changes the cluster configuration that gateways receive when they next open a `Follow`
@@ -651,6 +656,7 @@ impl Shard for MockShardService {
                     let _ = out.send(Ok(WatchReply {
                         kind: Some(CommandKind::KeepAlive(KeepAlive {
                             draining: inner.draining,
+                            takers: inner.other_gateways,
                             gateways: vec!["192.0.2.11:5060".to_owned()],
                             log_time_ms: inner.clock_skew_ms.map_or(0, |skew_ms| {
                                 crate::call_recording::unix_ms().saturating_add_signed(skew_ms)
