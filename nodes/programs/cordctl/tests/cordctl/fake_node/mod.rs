@@ -45,6 +45,8 @@ pub(crate) struct ReceivedRequests {
 
 #[derive(Clone, Default)]
 pub(crate) struct FakeNode {
+    /// True while the gateway `g1` is drained.
+    pub(crate) is_drained: Arc<std::sync::atomic::AtomicBool>,
     pub(crate) received: Arc<Mutex<ReceivedRequests>>,
     pub(crate) hangs: bool,
     /// True if call control requests, such as a transfer, fail as if their response had been lost.
@@ -169,6 +171,8 @@ impl Admin for FakeNode {
             ..GatewayInfo::default()
         };
         let other = GatewayInfo { id: "g2".to_owned(), ..gateway.clone() };
+        let draining = self.is_drained.load(std::sync::atomic::Ordering::Relaxed);
+        let gateway = GatewayInfo { draining, calls: if draining { 0 } else { 2 }, ..gateway };
         Ok(Response::new(GatewayList { gateways: vec![gateway, other] }))
     }
     type WatchStatusStream = FakeStatusStream;
@@ -211,6 +215,7 @@ impl Admin for FakeNode {
         // Gateway g2 has calls that never finish draining.
         let calls = if request.id == "g2" { 2 } else { 0 };
         let draining = !request.undo;
+        self.is_drained.store(draining && calls == 0, std::sync::atomic::Ordering::Relaxed);
         Ok(Response::new(GatewayInfo {
             id: request.id,
             up: true,
