@@ -39,6 +39,8 @@ const TAG_BYTES_MAX: usize = 255;
 pub struct CdrOutboxLimits {
     /// Maximum records per shard, unless they still have to be exported. The oldest are pruned first.
     pub records_per_shard_max: u64,
+    /// The memory that the process may use. If it runs short, the record limit no longer waits for the export.
+    pub memory_bytes: u64,
     /// The interval in milliseconds between compactions of the sled database, which keep its file
     /// from growing forever.
     ///
@@ -54,6 +56,7 @@ impl Default for CdrOutboxLimits {
     fn default() -> Self {
         Self {
             records_per_shard_max: 1_000_000,
+            memory_bytes: u64::MAX,
             compaction_interval_ms: 500,
             disk_space: DiskSpace::of,
         }
@@ -273,8 +276,12 @@ impl CdrOutbox {
             let added = records.len() as u64;
             let exported = self.count_added(shard, added);
             let excess = self.limits.records_to_delete(total.records, added);
-            if shard < PSEUDO_SHARD_MIN && excess > 0 && total.first <= exported {
-                self.prune_until(shard, excess, exported)?;
+            if shard < PSEUDO_SHARD_MIN && excess > 0 {
+                if total.first <= exported {
+                    self.prune_until(shard, excess, exported)?;
+                } else if self.stored() > self.limits.records_in_memory_max() {
+                    self.prune(shard, excess.min(SHRINK_STEP + added))?;
+                }
             }
         }
         Ok(new)

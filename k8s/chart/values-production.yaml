@@ -13,6 +13,9 @@ nodes:
   apart: required
   # Set this to `required` if you have three availability zones, so that the loss of one never takes two nodes.
   zones: preferred
+  resources:
+    # While the database is away, waiting records may take half of the limit. That lasts nine hours at 29 calls a second.
+    limits: { memory: 4Gi }
 
 gateways:
   # When a gateway fails, the other takes over its calls, so each must be able to carry all of them.

@@ -1,16 +1,29 @@
 //! The outbox as a buffer for an export. Records that have not been exported are exempt from the
-//! record limit, so only low disk space deletes them.
+//! record limit, so only a shortage of disk space or memory deletes them.
 
 use std::{
     collections::BTreeMap,
     sync::{MutexGuard, PoisonError},
 };
 
-use super::{CdrOutbox, PSEUDO_SHARD_MIN, low_disk_space::LOW_SPACE_PRUNE_DIVISOR};
+use super::{
+    CdrOutbox, CdrOutboxLimits, PSEUDO_SHARD_MIN, low_disk_space::LOW_SPACE_PRUNE_DIVISOR,
+};
 use crate::disk_space::DiskSpace;
 
 /// The disk space to allow for one record, including its index and the database's overhead.
 const DISK_BYTES_PER_RECORD: u64 = 530;
+/// The memory to allow for one record. sled keeps an entry for each page on disk. Reading a page
+/// allocates its entry again on another thread, so an export doubles the memory that they take.
+const MEMORY_BYTES_PER_RECORD: u64 = 160;
+
+impl CdrOutboxLimits {
+    /// Returns the number of records that fill half of the memory. The other half is for the calls.
+    #[must_use]
+    pub fn records_in_memory_max(&self) -> u64 {
+        (self.memory_bytes / 2 / MEMORY_BYTES_PER_RECORD).max(self.records_per_shard_max)
+    }
+}
 
 #[derive(Default)]
 pub(super) struct ExportBuffer {
@@ -28,6 +41,10 @@ pub struct OutboxUsage {
     pub stored: u64,
     /// The records that fit in before disk space is low.
     pub room: u64,
+    /// The records that fit in before memory is short.
+    pub room_in_memory: u64,
+    /// The records that a shard keeps even then.
+    pub records_per_shard_max: u64,
     /// The records that were added since it was opened.
     pub added: u64,
 }
@@ -40,7 +57,10 @@ impl OutboxUsage {
         let when_low = self.stored + self.room;
         // A share is deleted once, when the space becomes low.
         let share = if self.room > 0 { when_low / LOW_SPACE_PRUNE_DIVISOR } else { 0 };
-        self.room.max((when_low - share).saturating_sub(unexported))
+        let on_disk = self.room.max((when_low - share).saturating_sub(unexported));
+        // In the worst case, one shard gets all new records, and only its own make way.
+        let exported = self.stored.min(self.records_per_shard_max).saturating_sub(unexported);
+        on_disk.min(self.room_in_memory + exported)
     }
 }
 
@@ -57,9 +77,19 @@ impl CdrOutbox {
 
     /// Returns the usage as of the last write. It does not read the disk.
     pub fn usage(&self) -> OutboxUsage {
-        let stored = self.counts().range(..PSEUDO_SHARD_MIN).map(|(_, total)| total.records).sum();
+        let stored = self.stored();
         let ExportBuffer { added, spare_bytes, .. } = *self.export_buffer();
-        OutboxUsage { stored, room: spare_bytes / DISK_BYTES_PER_RECORD, added }
+        OutboxUsage {
+            stored,
+            room: spare_bytes / DISK_BYTES_PER_RECORD,
+            room_in_memory: self.limits.records_in_memory_max().saturating_sub(stored),
+            records_per_shard_max: self.limits.records_per_shard_max,
+            added,
+        }
+    }
+
+    pub(super) fn stored(&self) -> u64 {
+        self.counts().range(..PSEUDO_SHARD_MIN).map(|(_, total)| total.records).sum()
     }
 
     /// Counts new records, and returns the last log index of the shard that the record limit may

@@ -45,7 +45,7 @@ impl CdrOutbox {
             // because the database needs free space to reclaim deleted rows.
             let became_low = is_low && !low_space.is_low;
             let prune_backlog = if became_low {
-                self.usage().stored / LOW_SPACE_PRUNE_DIVISOR
+                self.stored() / LOW_SPACE_PRUNE_DIVISOR
             } else {
                 low_space.prune_backlog
             };

@@ -88,7 +88,7 @@ fn the_limit_deletes_only_exported_records() {
     };
     outbox.expect_export(true);
     assert_eq!(oldest_after(1..=500), 1, "nothing is known to be exported");
-    assert_eq!(outbox.usage(), OutboxUsage { stored: 500, room: 1_000, added: 500 });
+    assert!(matches!(outbox.usage(), OutboxUsage { stored: 500, room: 1_000, added: 500, .. }));
     outbox.mark_exported(2, 500);
     outbox.mark_exported(1, 200);
     assert_eq!(oldest_after(501..=1_000), 201);
@@ -97,6 +97,42 @@ fn the_limit_deletes_only_exported_records() {
     assert_eq!(oldest_after(1_002..=1_300), 1_001);
     outbox.expect_export(false);
     assert_eq!(oldest_after(1_301..=1_301), 1_202);
+}
+
+#[test]
+fn unexported_records_last_as_long_as_forecast_and_never_outgrow_the_memory() {
+    // Half of the memory holds 1,000 records.
+    for (quiet_shards, exported, room) in
+        [(0, 0, 1_000), (0, 100, 1_000), (3, 100, 700), (12, 100, 100)]
+    {
+        let folder = tempfile::tempdir().expect("the temporary directory is created");
+        let limits = CdrOutboxLimits {
+            records_per_shard_max: 100,
+            memory_bytes: 320_000,
+            disk_space: |_| Ok(DiskSpace { size: 1 << 40, free: 1 << 40 }),
+            ..CdrOutboxLimits::default()
+        };
+        let outbox =
+            CdrOutbox::open(&folder.path().join("outbox"), limits).expect("the outbox opens");
+        let add = |shard, records| {
+            for _ in 0..records {
+                put(&outbox, shard, outbox.last_index(shard) + 1, &[("call", "record")]);
+            }
+        };
+        outbox.expect_export(true);
+        (0..quiet_shards).for_each(|shard| add(shard + 2, 100));
+        add(1, exported);
+        outbox.mark_exported(1, exported);
+        assert_eq!(outbox.usage().room_beside(0), room);
+
+        add(1, room);
+        assert_eq!(outbox.count(1, exported, u64::MAX).expect("the records are counted"), room);
+        assert_eq!(outbox.usage().room_beside(room), 0);
+
+        add(1, 500);
+        assert!(((room - 100).max(100)..=room + 6).contains(&outbox.len(1)), "{}", outbox.len(1));
+        assert!((0..quiet_shards).all(|shard| outbox.len(shard + 2) == 100));
+    }
 }
 
 #[test]

@@ -56,6 +56,7 @@ pub mod local_erasure;
 pub mod local_queries;
 mod membership_sync;
 pub mod membership_view;
+mod memory_limit;
 pub mod metrics;
 pub mod monotonic_clock;
 pub mod node_config;

@@ -199,8 +199,11 @@ fn open_disk(
 ) -> anyhow::Result<(RaftDiskStore, CdrOutbox)> {
     let dir = &config.dir;
     let opened = |path: &Path| format!("cannot open {}", path.display());
-    let limits =
-        CdrOutboxLimits { records_per_shard_max: config.record_buffer, ..Default::default() };
+    let limits = CdrOutboxLimits {
+        records_per_shard_max: config.record_buffer,
+        memory_bytes: crate::memory_limit::memory_limit(),
+        ..Default::default()
+    };
     let outbox = CdrOutbox::open(&dir.join("outbox"), limits).with_context(|| opened(dir))?;
     // The node has yet to learn whether the cluster has a history database.
     outbox.expect_export(true);

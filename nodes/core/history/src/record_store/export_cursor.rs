@@ -55,7 +55,7 @@ impl FromStr for ExportCursor {
 }
 
 impl RecordStore {
-    /// Sets whether records stay until they are in the history database, or the disk is full.
+    /// Sets whether records stay until they are in the history database, or the node has no room.
     pub fn expect_export(&self, is_expected: bool) {
         self.outbox.expect_export(is_expected);
     }

@@ -371,7 +371,7 @@ impl ShardExporter {
             from_ms,
             until_ms,
             "records were lost before they reached the history database; if the database was \
-             down, give the nodes larger disks"
+             down, give the nodes larger disks or more memory"
         );
         Ok(())
     }

@@ -14,7 +14,7 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
-use cluster::DiskSpace;
+use cluster::{CdrOutboxLimits, DiskSpace};
 use history_db::testing::TestDatabase;
 use tests::{
     condition_polling::wait_for,
@@ -114,10 +114,10 @@ fn the_production_volume_holds_eight_hours_and_each_call_arrives_once() -> anyho
 
     ensure!(records >= 13.0, "the calls must write as many records as real ones");
     ensure!(needed <= room, "nodes.storage.size is too small");
-    ensure!(
-        memory <= node_gibibytes("limits: { memory: ")? << 30,
-        "the nodes' memory limit is too low"
-    );
+    let memory_bytes = node_gibibytes("limits: { memory: ")? << 30;
+    let allowed = CdrOutboxLimits { memory_bytes, ..Default::default() }.records_in_memory_max();
+    ensure!(records * TARGET_CALLS as f64 <= allowed as f64, "the nodes' memory limit is too low");
+    ensure!(memory <= memory_bytes / 2, "the records take more memory than a node allows for them");
     ensure!(cluster.query(&["status"])?["losses"].is_null());
     Ok(())
 }
