@@ -37,6 +37,8 @@ struct Call {
     ear: Ear,
     /// The time of the last audible packet, or else of the connection.
     last_sound_ms: Option<u64>,
+    /// The phone's own time of that packet. Its reports can arrive seconds later.
+    played_ms: u64,
 }
 
 /// Works a shift until the day is over. `script` starts the phone's script on the agent's machine.
@@ -82,7 +84,12 @@ fn follow(
             (Some(PhoneEvent::Rang { call, from }), _) => {
                 end(&mut current, EndReason::GaveUp, write);
                 write(Event::Rang { call: call.clone(), from });
-                current = Some(Call { id: call, ear: Ear::default(), last_sound_ms: None });
+                current = Some(Call {
+                    id: call,
+                    ear: Ear::default(),
+                    last_sound_ms: None,
+                    played_ms: unix_ms(),
+                });
             }
             (Some(PhoneEvent::Connected), Some(call)) => {
                 call.last_sound_ms = Some(unix_ms());
@@ -123,8 +130,8 @@ impl Call {
         for (packets_left, packet) in (0..packets.len() as u64).rev().zip(packets) {
             let Some(sound) = stage.voices.recognise(packet) else { continue };
             // A burst of packets must not reach back before those that were heard already.
-            let time_ms =
-                (until_ms - packets_left * PACKET_MS).max(self.last_sound_ms.unwrap_or(0));
+            let time_ms = (until_ms - packets_left * PACKET_MS).max(self.played_ms);
+            self.played_ms = time_ms;
             self.last_sound_ms = Some(time_ms);
             if let Some(span) = self.ear.hear(sound, time_ms) {
                 write(span.into_event(&self.id));
