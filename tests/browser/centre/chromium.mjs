@@ -103,13 +103,18 @@ function listen() {
     const context = new AudioContext({ sampleRate: 8000 });
     // The desk's Content Security Policy would refuse the script of an audio worklet.
     processor = context.createScriptProcessor(1024, 1, 1);
+    let hasRun = false;
     processor.onaudioprocess = ({ inputBuffer }) => {
       samples.push(...Array.from(inputBuffer.getChannelData(0), (sample) => Math.round(32_000 * Math.max(-1, Math.min(1, sample)))));
       const packets = samples.splice(0, samples.length - (samples.length % PACKET_SAMPLES));
       // The samples are a steadier clock than this callback, unless the page has lost some.
       clockMs += packets.length / 8;
-      if (Math.abs(Date.now() - clockMs) > 400) clockMs = Date.now();
-      Reflect.get(window, 'reportAudio')({ until_ms: clockMs, samples: packets });
+      const lateMs = Date.now() - clockMs;
+      // The callback also runs during silence, so only a browser without CPU time misses it.
+      const stalledSinceMs = hasRun && lateMs > 400 ? clockMs - packets.length / 8 : undefined;
+      hasRun = true;
+      if (Math.abs(lateMs) > 400) clockMs = Date.now();
+      Reflect.get(window, 'reportAudio')({ until_ms: clockMs, samples: packets, stalled_since_ms: stalledSinceMs });
     };
     processor.connect(context.destination);
     return context;

@@ -28,7 +28,7 @@ enum PhoneEvent {
     Ready,
     Rang { call: String, from: String },
     Connected,
-    Audio { until_ms: u64, samples: Vec<i16> },
+    Audio { until_ms: u64, samples: Vec<i16>, stalled_since_ms: Option<u64> },
     Ended,
 }
 
@@ -95,7 +95,10 @@ fn follow(
                 call.last_sound_ms = Some(unix_ms());
                 write(Event::Connected { call: call.id.clone() });
             }
-            (Some(PhoneEvent::Audio { until_ms, samples }), Some(call)) => {
+            (Some(PhoneEvent::Audio { until_ms, samples, stalled_since_ms }), Some(call)) => {
+                if let Some(since_ms) = stalled_since_ms {
+                    write(Event::Stalled { since_ms });
+                }
                 call.listen(stage, &samples, until_ms, write);
             }
             (Some(PhoneEvent::Ended), _) => end(&mut current, EndReason::Remote, write),
