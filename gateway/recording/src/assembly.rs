@@ -153,7 +153,7 @@ impl Assembler {
                 self.coverage.add_unusable(period_ms.clone(), cause);
             }
         }
-        self.missing_rtp.add_chunk(capture, period_ms.start);
+        self.missing_rtp.add_chunk(capture, period_ms.start, &chunk.tracks);
         chunk.events.iter().for_each(|event| self.add_event(capture, event));
         Ok(())
     }

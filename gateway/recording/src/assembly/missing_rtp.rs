@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use api_types::v1::{RecordingGap, RecordingSpan, RecordingSpanKind};
+use api_types::v1::{RecordingGap, RecordingSpan, RecordingSpanKind, RecordingTrack};
 
 use super::Origin;
 use super::mixer::LegKey;
@@ -14,6 +14,8 @@ use super::time_ranges::TimeRanges;
 const PERIOD_MIN_MS: i64 = 2_000;
 /// The most entries for one leg. Beyond it, those that are closest are merged.
 const SPANS_PER_LEG_MAX: usize = 200;
+/// Packets that arrive this close together are one period of audio.
+const PACKET_DISTANCE_MAX_MS: u32 = 1_000;
 
 #[derive(Default)]
 pub(super) struct MissingRtp {
@@ -21,11 +23,19 @@ pub(super) struct MissingRtp {
     periods: BTreeMap<LegKey, BTreeMap<usize, TimeRanges>>,
     /// The start of each capture.
     capture_starts: BTreeMap<usize, i64>,
+    /// When any gateway received a leg's RTP.
+    received: BTreeMap<LegKey, TimeRanges>,
 }
 
 impl MissingRtp {
-    pub(super) fn add_chunk(&mut self, capture: usize, from_ms: i64) {
+    pub(super) fn add_chunk(&mut self, capture: usize, from_ms: i64, tracks: &[RecordingTrack]) {
         self.capture_starts.entry(capture).or_insert(from_ms);
+        for track in tracks {
+            let runs = track.arrivals_ms.chunk_by(|a, b| a.abs_diff(*b) <= PACKET_DISTANCE_MAX_MS);
+            let time = |arrival: &u32| from_ms.saturating_add(i64::from(*arrival));
+            let periods = runs.filter_map(|run| Some(time(run.first()?)..time(run.last()?)));
+            self.received.entry((track.channel(), track.leg)).or_default().extend(periods);
+        }
     }
 
     pub(super) fn add(&mut self, capture: usize, leg: LegKey, period: Range<i64>) {
@@ -69,6 +79,10 @@ impl MissingRtp {
             // A gateway that has lost the call misses the RTP that its successor receives.
             let successor = self.capture_starts.range(capture + 1..).next();
             missing.extend(periods.within(0..successor.map_or(i64::MAX, |(_, start)| *start)));
+        }
+        // A successor that cannot reach a party misses the RTP that the draining gateway still receives.
+        if let Some(received) = self.received.get(&leg) {
+            missing = missing.without(received);
         }
 
         let mut distance = PERIOD_MIN_MS;

@@ -63,3 +63,13 @@ fn gateway_that_has_lost_the_call_marks_nothing() {
     let chunks = [former, capture(2, 3_000..8_000, &[])].concat();
     assert_eq!(no_audio(8_000, vec![party(CUSTOMER, "", 0..8_000)], chunks), []);
 }
+
+#[test]
+fn audio_that_another_gateway_receives_is_not_missing() {
+    let packets = Phone::new(CUSTOMER, Codec::Pcmu).send(0..7_001, steady_tone);
+    let mut successor = capture(2, 2_000..12_000, &[]);
+    report_missing(&mut successor, CUSTOMER, 2_000..12_000);
+    let chunks = [capture(1, 0..12_000, &packets), successor].concat();
+    let spans = no_audio(12_000, vec![party(CUSTOMER, "", 0..12_000)], chunks);
+    assert_eq!(spans, [expected(CUSTOMER, "", 7_000..12_000)]);
+}
