@@ -20,7 +20,7 @@ pub(crate) struct OwnFaults {
     pub(crate) is_cut_off: AtomicBool,
     /// True if the gateway has never written to the recording store, and no outage explains that.
     pub(crate) is_store_unproven: AtomicBool,
-    /// False until the first attempt to load the prompts has ended. Callers would hear tones before that.
+    /// False until the first attempt to load the prompts has ended.
     pub(crate) has_prompts: Arc<AtomicBool>,
     /// Asks the uploader to try the recording store.
     pub(crate) store_probe: Notify,

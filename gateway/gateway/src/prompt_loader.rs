@@ -11,8 +11,11 @@ use mtls::GrpcChannelPool;
 use tokio::{sync::Notify, time::timeout};
 
 use crate::{
-    audio_download::download_audio, cluster_config::SharedDirectory,
-    cluster_config_sync::known_endpoints, prompt_resolver::PromptResolver,
+    audio_download::download_audio,
+    cluster_config::SharedDirectory,
+    cluster_config_sync::known_endpoints,
+    prompt_resolver::PromptResolver,
+    worker_router::{SipWorkerMessage, SipWorkerRouter},
 };
 
 /// Timeout for fetching one audio file from one node.
@@ -32,8 +35,9 @@ pub(crate) struct PromptLoader {
     /// Signals that the cluster configuration has changed.
     pub(crate) changed: Arc<Notify>,
     /// True once the first attempt to load the prompt audio has finished. The gateway is not ready
-    /// until then, because callers would hear tones instead of prompts.
+    /// until then, because callers would have to wait.
     pub(crate) loaded_once: Arc<AtomicBool>,
+    pub(crate) router: SipWorkerRouter,
 }
 
 impl PromptLoader {
@@ -54,12 +58,15 @@ impl PromptLoader {
             });
             let wanted: HashSet<&str> = by_tenant.values().flatten().copied().collect();
             lengths.retain(|audio_id, _| wanted.contains(audio_id.as_str()));
+            let mut endpoints = known_endpoints(&self.nodes, &self.directory);
             let mut unfetched = false;
             for (tenant, audio_ids) in &by_tenant {
-                unfetched |= !self.load(*tenant, audio_ids, &mut lengths).await;
+                unfetched |= !self.load(*tenant, audio_ids, &mut lengths, &mut endpoints).await;
             }
             self.prompts.retain_audio(|audio_id| wanted.contains(audio_id));
-            self.loaded_once.store(true, Ordering::Relaxed);
+            if !self.loaded_once.swap(true, Ordering::Relaxed) {
+                self.router.broadcast(|| SipWorkerMessage::PromptsLoaded);
+            }
             let retry_ms = if unfetched { RETRY_MS } else { u64::from(u32::MAX) };
             let _ = timeout(Duration::from_millis(retry_ms), self.changed.notified()).await;
         }
@@ -72,6 +79,7 @@ impl PromptLoader {
         tenant: u32,
         audio_ids: &BTreeSet<&str>,
         lengths: &mut HashMap<String, usize>,
+        endpoints: &mut [String],
     ) -> bool {
         let (loaded, missing): (Vec<&str>, Vec<&str>) =
             audio_ids.iter().partition(|audio_id| self.prompts.has_audio(audio_id));
@@ -81,7 +89,7 @@ impl PromptLoader {
             if lengths.get(audio_id).is_some_and(|length| *length > budget_left) {
                 continue;
             }
-            let Some(audio) = self.fetch(audio_id).await else {
+            let Some(audio) = self.fetch(audio_id, endpoints).await else {
                 fetched_all = false;
                 continue;
             };
@@ -100,13 +108,15 @@ impl PromptLoader {
         fetched_all
     }
 
-    async fn fetch(&self, audio_id: &str) -> Option<speech::AudioClip> {
-        for endpoint in known_endpoints(&self.nodes, &self.directory) {
+    /// Moves each node that fails to the end of `endpoints`, so that a hung one delays only one file.
+    async fn fetch(&self, audio_id: &str, endpoints: &mut [String]) -> Option<speech::AudioClip> {
+        for _ in 0..endpoints.len() {
             let fetch_timeout = Duration::from_millis(FETCH_TIMEOUT_MS);
-            let download = download_audio(&self.channels, &endpoint, audio_id, fetch_timeout);
+            let download = download_audio(&self.channels, &endpoints[0], audio_id, fetch_timeout);
             if let Ok(audio) = download.await {
                 return Some(audio);
             }
+            endpoints.rotate_left(1);
         }
         tracing::debug!(audio_id, "the audio is not available on any node yet");
         None

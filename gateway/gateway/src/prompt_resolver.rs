@@ -73,6 +73,11 @@ impl PromptResolver {
         part.strip_prefix(VOICEMAIL_PREFIX).filter(|_| !self.media.has_prompt(part))
     }
 
+    /// Returns true if this part of an announcement is prompt audio that is not loaded.
+    pub(crate) fn lacks_audio(&self, part: &str) -> bool {
+        part.starts_with(AUDIO_PREFIX) && !self.media.has_prompt(part)
+    }
+
     /// Returns true if the prompt audio with this ID is loaded.
     pub(crate) fn has_audio(&self, audio_id: &str) -> bool {
         is_audio_loaded(&self.media, audio_id)

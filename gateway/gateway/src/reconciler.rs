@@ -24,6 +24,7 @@ mod leg_trunks;
 mod machine_detection_control;
 mod outbound_calls;
 mod phone_registrations;
+mod prompt_loading;
 mod recorded_legs;
 mod recording_code_entry;
 mod recording_controls;

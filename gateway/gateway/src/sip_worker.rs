@@ -261,6 +261,7 @@ impl SipWorker {
             SipWorkerMessage::RecordingEnded { tenant, end } => {
                 reconciler.on_recording_ended(tenant, end)
             }
+            SipWorkerMessage::PromptsLoaded => reconciler.on_prompts_loaded(now_ms),
             SipWorkerMessage::VoicemailFetched(key) => reconciler.on_voicemail_fetched(now_ms, key),
             SipWorkerMessage::FlowFailed(flow) => reconciler.on_flow_failed(now_ms, flow),
             SipWorkerMessage::Outcome { ticket, outcome } => {

@@ -28,6 +28,8 @@ pub(crate) enum SipWorkerMessage {
     Media(MediaEvent),
     /// The gateway has received a new version of the cluster configuration.
     DirectoryChanged,
+    /// The first attempt to load the prompts has ended.
+    PromptsLoaded,
     /// The DNS result for a leg's next hop.
     Resolved { leg: sip::LegId, addresses: Vec<std::net::SocketAddr> },
     /// The new state to send in a NOTIFY for a busy lamp field (BLF) or message waiting (MWI)

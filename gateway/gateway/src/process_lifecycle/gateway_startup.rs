@@ -375,6 +375,7 @@ impl GatewayStartupContext {
             channels: self.directory_channels.clone(),
             changed: Arc::clone(&changed),
             loaded_once: Arc::clone(&self.status.metrics.faults.has_prompts),
+            router: self.router.clone(),
         };
         self.tasks.spawn(prompt_loader.run());
         self.tasks.spawn(sync_directory(

@@ -126,20 +126,26 @@ impl LegReconciler {
     /// Plays the order's tone or announcement if it is new. Call it after the rest of the order is
     /// applied, because that may open the leg's RTP port.
     pub(super) fn play_recording_announcement(&mut self, key: MediaLegId, tenant: u32) {
-        let Some(leg) = self.recording_controls.legs.get_mut(&key) else { return };
+        let Some(leg) = self.recording_controls.legs.get(&key) else { return };
         let Some(announcement) = &leg.order.announcement else { return };
         // While a report is pending, the tone describes a state that the agent has already left.
         if announcement.number == leg.played_number || leg.pending_report.is_some() {
             return;
         }
+
+        let (language, parts) = (&announcement.language, &announcement.parts);
+        let parts = self.config.prompts.resolve_parts(&self.view, tenant, language, parts);
+        if parts.iter().any(|part| self.is_prompt_loading(part)) {
+            return;
+        }
+
+        let announcement = announcement.clone();
+        let Some(leg) = self.recording_controls.legs.get_mut(&key) else { return };
         leg.played_number = announcement.number;
         self.recording_controls.pause_tones_due_ms.remove(&key);
         if leg.early_tone.take().is_some_and(|tone| announcement.parts == [tone]) {
             return;
         }
-
-        let (language, parts) = (&announcement.language, &announcement.parts);
-        let parts = self.config.prompts.resolve_parts(&self.view, tenant, language, parts);
         self.media.play(key, &parts);
     }
 

@@ -108,7 +108,7 @@ impl LegReconciler {
         self.process_effects(now_ms);
     }
 
-    /// Returns the parts of an announcement to play, or `None` while its voicemails are being
+    /// Returns the parts of an announcement to play, or `None` while its audio is being
     /// downloaded. The error tone replaces a voicemail that is unavailable, so that the listener
     /// does not take it for an empty one.
     pub(super) fn playable_parts<'a>(
@@ -116,6 +116,10 @@ impl LegReconciler {
         key: MediaLegId,
         announcement: &'a LegAnnouncement,
     ) -> Option<Cow<'a, [String]>> {
+        if announcement.parts.iter().any(|part| self.is_prompt_loading(part)) {
+            return None;
+        }
+
         let mut parts = Cow::from(&announcement.parts[..]);
         let mut is_waiting = false;
         for (index, part) in announcement.parts.iter().enumerate() {

@@ -9,15 +9,20 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
+use nix::sys::signal::Signal;
 use tests::{
     audio::{
         speech_recognition::recognise_sentence,
         test_tones::{self, G711Law},
     },
-    condition_polling::{wait_for, wait_for_command},
+    condition_polling::{DEFAULT_TIMEOUT, wait_for, wait_for_command},
+    http_client,
     phones::{sip_test_phone::TestCallState, test_caller::TestCaller},
     port_reservation::ReservedPortRange,
-    processes::dev_cluster::{DevCluster, DevClusterOptions},
+    processes::{
+        cluster_process::ClusterProcess,
+        dev_cluster::{DevCluster, DevClusterOptions},
+    },
 };
 
 const HELLO_HZ: u32 = 700;
@@ -170,6 +175,33 @@ fn check_prompt_commands(cluster: &DevCluster) -> anyhow::Result<()> {
     let refused = add("jingle.wav", &whole[..whole.len() / 2])?;
     let error = String::from_utf8_lossy(&refused.stderr);
     ensure!(!refused.status.success() && error.contains("is truncated"), "{error}");
+    Ok(())
+}
+
+#[test]
+fn callers_of_a_starting_gateway_get_their_prompts_and_their_music() -> anyhow::Result<()> {
+    let queue = "--- { kind: Queue, name: music, music: choose }\n\
+                 --- { kind: Number, name: '5003', route: { queue: music } }\n";
+    let (mut cluster, caller) = start_cluster(1, 1, &format!("{CONFIG}{queue}"))?;
+    let queued = TestCaller::open(&cluster.ports)?;
+    let http = cluster.http_address("g1")?;
+    let mut gateway = ClusterProcess::take_over(&mut cluster, "g1")?;
+    gateway.stop(Signal::SIGKILL)?;
+
+    // The first download waits for this node, which never responds.
+    let hung = TcpListener::bind("127.0.0.1:0")?;
+    let nodes = gateway.arguments.iter_mut().skip_while(|it| *it != "--nodes").nth(1);
+    nodes.context("the gateway has nodes")?.insert_str(0, &format!("{},", hung.local_addr()?));
+    gateway.start()?;
+    wait_for("the gateway lacks at most its prompts", || {
+        let (_, body) = http_client::get(http, "/ready", DEFAULT_TIMEOUT).ok()?;
+        (body.starts_with("prompts are still loading") || body.starts_with("ready")).then_some(())
+    })?;
+
+    queued.call(cluster.sip(1), "5003")?;
+    caller.call(cluster.sip(1), "5002")?;
+    caller.wait_for_tone("the greeting", HELLO_HZ.into())?;
+    queued.wait_for_tone("the queue's music", CHOOSE_HZ.into())?;
     Ok(())
 }
 
