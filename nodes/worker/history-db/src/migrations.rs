@@ -95,7 +95,10 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
                 autovacuum_vacuum_insert_threshold = 100000)",
         ),
     ]),
-    Migration(&[Script::Portable(include_str!("../migrations/0003_quarantine.sql"))]),
+    Migration(&[
+        Script::Portable(include_str!("../migrations/0003_quarantine.sql")),
+        Script::Portable(include_str!("../migrations/0003_store_folders.sql")),
+    ]),
 ];
 
 /// The schema version that every release supports.

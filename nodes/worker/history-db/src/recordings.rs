@@ -30,6 +30,7 @@ mod quarantine;
 mod retention;
 mod scoped_holds;
 mod search;
+mod store_folders;
 mod teams;
 
 pub use self::{

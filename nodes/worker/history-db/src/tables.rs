@@ -19,8 +19,8 @@ pub(crate) enum TableClass {
 }
 
 /// The tables that describe one database rather than its contents. A copy has its own.
-pub(crate) const OWN_TABLES: [&str; 3] =
-    ["cordboard_migrations", "database_identity", "database_successor"];
+pub(crate) const OWN_TABLES: [&str; 4] =
+    ["cordboard_migrations", "database_identity", "database_successor", "store_folders"];
 
 /// All tables.
 pub(crate) const TABLES: &[(&str, TableClass)] = &[
@@ -68,6 +68,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("sampling_cursors", Recomputed),
     ("sms_counts", Recomputed),
     ("sms_sessions", Recomputed),
+    ("store_folders", Recomputed),
     ("stored_conversation_messages", Recomputed),
     ("stored_conversations", Recomputed),
     ("stored_transcript_categories", Recomputed),

@@ -127,6 +127,16 @@ impl RecordingArchive {
         markers.map_err(|error| mtls::describe_transport_error(&error))
     }
 
+    /// Expects the markers that the database has for this worker's folders.
+    pub(crate) async fn recall_store_markers(&self) -> Result<(), history_db::Error> {
+        self.resources.store.recall_markers(&self.resources.database).await
+    }
+
+    /// Notes the markers of this worker's folders in the database.
+    pub(crate) async fn note_store_markers(&self) -> Result<(), history_db::Error> {
+        self.resources.store.note_markers(&self.resources.database).await
+    }
+
     /// Returns one of the markers that this worker's stores lack.
     pub(crate) async fn missing_store_marker(
         &self,
@@ -145,6 +155,7 @@ impl RecordingArchive {
             return Err(RecordingError::Temporary(reason.to_owned()));
         };
         self.resources.check_master_keys(&task);
+        Box::pin(self.recall_store_markers()).await?;
 
         let context = Arc::new(TaskContext::new(Arc::clone(&self.resources), task));
         let database = &self.resources.database;

@@ -58,7 +58,7 @@ impl Database {
     }
 
     /// Like [`Self::has_quarantine`], but also waits for the migration.
-    pub(super) async fn has_quarantine_index(&self) -> Result<bool, Error> {
+    pub(super) async fn has_quarantine_schema(&self) -> Result<bool, Error> {
         Ok(self.has_quarantine() && self.has_journal_tables().await?)
     }
 
@@ -163,7 +163,7 @@ impl Database {
     /// Returns the tenants that have recordings in quarantine.
     #[async_macros::boxed]
     pub async fn quarantined_audio(&self, now_ms: u64) -> Result<Vec<QuarantinedAudio>, Error> {
-        if !self.has_quarantine_index().await? {
+        if !self.has_quarantine_schema().await? {
             return Ok(Vec::new());
         }
         // Each of those recordings has a job, and few other tenants have any.

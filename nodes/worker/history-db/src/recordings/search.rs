@@ -81,7 +81,7 @@ impl Database {
         visibility: Option<&HistoryVisibility>,
         search: &RecordingSearch,
     ) -> Result<RecordingPage, Error> {
-        if search.quarantined && !self.has_quarantine_index().await? {
+        if search.quarantined && !self.has_quarantine_schema().await? {
             return Ok(RecordingPage::default());
         }
         let page_size = match search.page_size {

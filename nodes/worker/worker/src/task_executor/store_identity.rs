@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use health::{DependencyKind, store_markers};
 use proto::v1::ClusterNodes;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::TaskExecutor;
 
@@ -57,11 +57,20 @@ impl TaskExecutor {
             return Ok(());
         }
 
+        // The store must stay usable while the database is away.
+        let is_recalled = history.status().error.is_empty()
+            && history.database().has_quarantine()
+            && matches!(timeout(POLL_INTERVAL, archive.recall_store_markers()).await, Ok(Ok(())));
         let own = archive.own_store_markers(database_id).await?;
         self.metrics.health.set_store_markers(&own);
 
         let expected = store_markers::oldest(own.iter().chain(others));
         let missing = archive.missing_store_marker(&expected).await?;
+        if missing.is_none() && is_recalled {
+            // The next comparison tries again.
+            let _ = timeout(POLL_INTERVAL, archive.note_store_markers()).await;
+        }
+
         // A worker that is alone can only tell that its own marker is back.
         let was_missing =
             |it: &String| self.wrong_store() == Some(store_markers::describe_missing(it));

@@ -17,6 +17,7 @@ use nix::{
 use tests::{
     condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
     phones::sip_test_phone::CallAnswerPolicy,
+    processes::cluster_process::ClusterProcess,
     servers::stoppable_servers::StoppableServer,
 };
 
@@ -140,7 +141,8 @@ fn outage_of_the_store_turns_no_call_away() -> anyhow::Result<()> {
 
 #[test]
 fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::Result<()> {
-    let it = Installation::start()?;
+    let mut it = Installation::start()?;
+    let mut worker = ClusterProcess::take_over(&mut it.calls.cluster, "w1")?;
     let cluster = &it.calls.cluster;
     let (call, agent_call) = it.calls.connect_to_anna()?;
     let call_id = it.calls.call_id()?;
@@ -155,7 +157,11 @@ fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::
         found.map(|it| !it.stdout.is_empty())
     };
     let swap = || renameat2(AT_FDCWD, &mount, AT_FDCWD, &other, RenameFlags::RENAME_EXCHANGE);
-    wait_for("the store is marked", || mount.join("recordings/markers").exists().then_some(()))?;
+    wait_for("the database has the store's marker", || {
+        let mut sqlite = Command::new("sqlite3");
+        sqlite.arg(cluster.dir().join("history.db")).arg("SELECT marker FROM store_folders");
+        sqlite.output().ok()?.stdout.pop()
+    })?;
     ensure!(has_file()?);
     fs::create_dir(&other)?;
 
@@ -164,6 +170,12 @@ fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::
     it.wait_for_status("dependencies", "is not the cluster's store")?;
     let is_unmarked = || !mount.join("recordings/markers").exists();
     hold_for("the bare folder does not become the store", COMPARISON_TIME, is_unmarked)?;
+
+    worker.stop(Signal::SIGKILL)?;
+    worker.start()?;
+    let is_refused = || cluster.cordctl(&delete).is_ok_and(|it| !it.status.success());
+    hold_for("a worker that starts alone refuses the bare folder", COMPARISON_TIME, is_refused)?;
+    it.wait_for_status("dependencies", "worker w1")?;
 
     swap()?;
     wait_for("the audio is deleted", || {

@@ -5,11 +5,12 @@ use std::{
     io::ErrorKind,
     ops::Range,
     path::PathBuf,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::SystemTime,
 };
 
 use anyhow::Context as _;
+use history_db::Database;
 use object_storage::{Deletion, Environment, NetworkSettings, Store, open_url_or_folder};
 use object_store::{
     Error, ObjectStore, ObjectStoreExt as _, local::LocalFileSystem, path::Path,
@@ -28,6 +29,8 @@ pub(super) struct Location {
     folder: Option<PathBuf>,
     /// The marker that the folder has had. Nothing expires in a folder, so only a lost mount removes it.
     marker: Mutex<Option<String>>,
+    /// The marker that the database is known to have for the folder.
+    noted_marker: Mutex<Option<String>>,
     pub(super) health: Arc<StoreHealth>,
 }
 
@@ -46,6 +49,7 @@ impl Location {
                 store,
                 folder: None,
                 marker: Mutex::default(),
+                noted_marker: Mutex::default(),
                 health: Arc::default(),
             });
         }
@@ -65,18 +69,44 @@ impl Location {
             store,
             folder: Some(folder),
             marker: Mutex::default(),
+            noted_marker: Mutex::default(),
             health: Arc::default(),
         }
     }
 
     pub(super) fn remember_marker(&self, marker: &str) {
-        *self.marker.lock().unwrap_or_else(PoisonError::into_inner) = Some(marker.to_owned());
+        *lock(&self.marker) = Some(marker.to_owned());
+    }
+
+    /// Expects the marker that the folder had before this worker started.
+    pub(super) async fn recall_marker(&self, database: &Database) -> Result<(), history_db::Error> {
+        let folder = self.folder.as_ref().filter(|_| lock(&self.noted_marker).is_none());
+        if let Some(folder) = folder
+            && let Some(marker) = database.folder_marker(&folder.to_string_lossy()).await?
+        {
+            *lock(&self.noted_marker) = Some(marker);
+        }
+        Ok(())
+    }
+
+    /// Notes the folder's marker for the workers that start later.
+    pub(super) async fn note_marker(&self, database: &Database) -> Result<(), history_db::Error> {
+        let marker = lock(&self.marker).clone();
+        let is_new = marker != *lock(&self.noted_marker);
+        if is_new
+            && let (Some(folder), Some(marker)) = (&self.folder, marker)
+            && database.set_folder_marker(&folder.to_string_lossy(), &marker).await?
+        {
+            *lock(&self.noted_marker) = Some(marker);
+        }
+        Ok(())
     }
 
     /// If the location is a folder that no longer has its marker, returns that.
     pub(super) async fn lost_marker(&self) -> Option<String> {
         let folder = self.folder.as_ref()?;
-        let marker = self.marker.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+        let noted = lock(&self.noted_marker).clone();
+        let marker = noted.or_else(|| lock(&self.marker).clone())?;
         let exists = tokio::fs::try_exists(folder.join(&marker)).await;
         matches!(exists, Ok(false)).then_some(marker)
     }
@@ -171,6 +201,10 @@ impl Location {
         let deletion = run_deletion(deletion).await?;
         self.confirm_mount().await.map(|()| deletion)
     }
+}
+
+fn lock(marker: &Mutex<Option<String>>) -> MutexGuard<'_, Option<String>> {
+    marker.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs a deletion, and describes its failure.

@@ -2,6 +2,7 @@
 
 use futures::TryStreamExt as _;
 use health::store_markers;
+use history_db::Database;
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload, path::Path};
 
 use super::{Location, RecordingStore};
@@ -34,6 +35,26 @@ impl RecordingStore {
             markers.push(marker);
         }
         Ok(markers)
+    }
+
+    pub(in crate::recordings) async fn recall_markers(
+        &self,
+        database: &Database,
+    ) -> Result<(), history_db::Error> {
+        if let Some(chunk_store) = &self.chunk_store {
+            chunk_store.recall_marker(database).await?;
+        }
+        self.main.recall_marker(database).await
+    }
+
+    pub(in crate::recordings) async fn note_markers(
+        &self,
+        database: &Database,
+    ) -> Result<(), history_db::Error> {
+        if let Some(chunk_store) = &self.chunk_store {
+            chunk_store.note_marker(database).await?;
+        }
+        self.main.note_marker(database).await
     }
 
     /// Returns a marker that its location lacks.
