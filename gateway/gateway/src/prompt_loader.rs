@@ -3,7 +3,6 @@
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     sync::Arc,
-    sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
 
@@ -34,9 +33,6 @@ pub(crate) struct PromptLoader {
     pub(crate) channels: GrpcChannelPool,
     /// Signals that the cluster configuration has changed.
     pub(crate) changed: Arc<Notify>,
-    /// True once the first attempt to load the prompt audio has finished. The gateway is not ready
-    /// until then, because callers would have to wait.
-    pub(crate) loaded_once: Arc<AtomicBool>,
     pub(crate) router: SipWorkerRouter,
 }
 
@@ -64,7 +60,7 @@ impl PromptLoader {
                 unfetched |= !self.load(*tenant, audio_ids, &mut lengths, &mut endpoints).await;
             }
             self.prompts.retain_audio(|audio_id| wanted.contains(audio_id));
-            if !self.loaded_once.swap(true, Ordering::Relaxed) {
+            if self.prompts.finish_loading() {
                 self.router.broadcast(|| SipWorkerMessage::PromptsLoaded);
             }
             let retry_ms = if unfetched { RETRY_MS } else { u64::from(u32::MAX) };

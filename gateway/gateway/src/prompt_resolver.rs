@@ -6,7 +6,10 @@
 
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
 };
 
 use media::MediaPlane;
@@ -38,6 +41,8 @@ pub(crate) struct PromptResolver {
     caller_names: CallerNameTts,
     /// The cached voicemails, oldest first.
     voicemails: Arc<Mutex<VecDeque<String>>>,
+    /// False until the first attempt to load the prompts has ended.
+    loaded_once: Arc<AtomicBool>,
 }
 
 /// Returns true if the media plane can play this prompt audio.
@@ -46,8 +51,12 @@ pub(crate) fn is_audio_loaded(media: &MediaPlane, audio_id: &str) -> bool {
 }
 
 impl PromptResolver {
-    pub(crate) fn new(media: MediaPlane, caller_names: CallerNameTts) -> Self {
-        Self { media, caller_names, voicemails: Arc::default() }
+    pub(crate) fn new(
+        media: MediaPlane,
+        caller_names: CallerNameTts,
+        loaded_once: Arc<AtomicBool>,
+    ) -> Self {
+        Self { media, caller_names, voicemails: Arc::default(), loaded_once }
     }
 
     /// Caches a voicemail for playback and evicts the oldest one if the cache is full.
@@ -73,9 +82,16 @@ impl PromptResolver {
         part.strip_prefix(VOICEMAIL_PREFIX).filter(|_| !self.media.has_prompt(part))
     }
 
-    /// Returns true if this part of an announcement is prompt audio that is not loaded.
-    pub(crate) fn lacks_audio(&self, part: &str) -> bool {
-        part.starts_with(AUDIO_PREFIX) && !self.media.has_prompt(part)
+    /// Returns true if this part of an announcement is prompt audio that is still on its way.
+    pub(crate) fn is_loading(&self, part: &str) -> bool {
+        !self.loaded_once.load(SeqCst)
+            && part.starts_with(AUDIO_PREFIX)
+            && !self.media.has_prompt(part)
+    }
+
+    /// Notes that an attempt to load the prompts has ended. Returns true if it was the first.
+    pub(crate) fn finish_loading(&self) -> bool {
+        !self.loaded_once.swap(true, SeqCst)
     }
 
     /// Returns true if the prompt audio with this ID is loaded.
@@ -157,7 +173,7 @@ impl PromptResolver {
         let audio_id = view
             .prompts
             .audio_id(tenant, prompt, languages)
-            .filter(|audio_id| self.has_audio(audio_id));
+            .filter(|audio_id| !self.loaded_once.load(SeqCst) || self.has_audio(audio_id));
         if let Some(audio_id) = audio_id {
             return format!("{AUDIO_PREFIX}{audio_id}");
         }
@@ -203,7 +219,11 @@ mod tests {
         let config = media::MediaConfig { prompts_seconds_max, ..media::MediaConfig::default() };
         let (media, _events) = MediaPlane::start(config).expect("the media plane starts");
         let nodes = crate::grpc_channels::node_channels(mtls::ClusterTls::off());
-        PromptResolver::new(media.clone(), CallerNameTts::new(media, &[], Arc::default(), nodes))
+        PromptResolver::new(
+            media.clone(),
+            CallerNameTts::new(media, &[], Arc::default(), nodes),
+            Arc::default(),
+        )
     }
 
     #[tokio::test]

@@ -426,7 +426,7 @@ mod tests {
         let nodes = crate::grpc_channels::node_channels(mtls::ClusterTls::off());
         let names = CallerNameTts::new(media.clone(), &[], Arc::default(), nodes.clone());
         let (router, mut inboxes) = SipWorkerRouter::new(1, 1);
-        let prompts = PromptResolver::new(media, names);
+        let prompts = PromptResolver::new(media, names, Arc::default());
         let recorder = VoicemailRecorder::new(&[], Arc::default(), nodes, router, prompts);
         let start = |_| {
             let (caller, chunks) = mpsc::channel(AUDIO_QUEUE_MAX);

@@ -233,7 +233,11 @@ impl GatewayStartupContext {
             self.directory(),
             channels.clone(),
         );
-        let prompts = PromptResolver::new(status.media.clone(), names);
+        let prompts = PromptResolver::new(
+            status.media.clone(),
+            names,
+            Arc::clone(&status.metrics.faults.has_prompts),
+        );
         let recognizer = SpeechRecognizer::new(
             &config.nodes,
             self.directory(),
@@ -374,7 +378,6 @@ impl GatewayStartupContext {
             nodes: self.config.nodes.clone(),
             channels: self.directory_channels.clone(),
             changed: Arc::clone(&changed),
-            loaded_once: Arc::clone(&self.status.metrics.faults.has_prompts),
             router: self.router.clone(),
         };
         self.tasks.spawn(prompt_loader.run());

@@ -347,7 +347,7 @@ impl LegReconciler {
 
     /// Sets a leg's audio sources in the media plane if they have changed.
     pub(super) fn set_audio_sources(&mut self, key: MediaLegId, sources: &Arc<AudioSources>) {
-        if sources.prompt.as_deref().is_some_and(|prompt| self.is_prompt_loading(prompt)) {
+        if sources.prompt.as_deref().is_some_and(|prompt| self.config.prompts.is_loading(prompt)) {
             let meanwhile =
                 AudioSources { legs: sources.legs.clone(), ..looped_prompt(media::MUSIC) };
             return self.set_audio_sources(key, &meanwhile.into());

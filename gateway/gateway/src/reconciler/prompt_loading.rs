@@ -1,17 +1,9 @@
 //! Lets the calls of a gateway that has just started wait for their prompts. A skipped one could be the
 //! notice that the call is recorded.
 
-use std::sync::atomic::Ordering;
-
 use super::LegReconciler;
 
 impl LegReconciler {
-    /// Returns true if the audio of a resolved prompt is still on its way.
-    pub(super) fn is_prompt_loading(&self, part: &str) -> bool {
-        !self.config.metrics.faults.has_prompts.load(Ordering::Relaxed)
-            && self.config.prompts.lacks_audio(part)
-    }
-
     /// Plays what has been waiting for the first attempt to load the prompts.
     pub(crate) fn on_prompts_loaded(&mut self, now_ms: u64) {
         let legs: Vec<_> = self.legs.iter().map(|(key, leg)| (*key, leg.tenant)).collect();

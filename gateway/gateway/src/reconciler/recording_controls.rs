@@ -135,7 +135,7 @@ impl LegReconciler {
 
         let (language, parts) = (&announcement.language, &announcement.parts);
         let parts = self.config.prompts.resolve_parts(&self.view, tenant, language, parts);
-        if parts.iter().any(|part| self.is_prompt_loading(part)) {
+        if parts.iter().any(|part| self.config.prompts.is_loading(part)) {
             return;
         }
 

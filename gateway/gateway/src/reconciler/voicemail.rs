@@ -116,7 +116,7 @@ impl LegReconciler {
         key: MediaLegId,
         announcement: &'a LegAnnouncement,
     ) -> Option<Cow<'a, [String]>> {
-        if announcement.parts.iter().any(|part| self.is_prompt_loading(part)) {
+        if announcement.parts.iter().any(|part| self.config.prompts.is_loading(part)) {
             return None;
         }
 
