@@ -32,6 +32,7 @@ impl RecordingArchive {
     pub(crate) async fn check(&self, checks: &LocalChecks) -> DoctorResult {
         let writing = async {
             let Some(probe) = checks.probe else { return Ok(Vec::new()) };
+            self.resources.store.confirm_mounts(()).await.map_err(|error| error.to_string())?;
             self.resources.store.write_probe(&probe).await.map(|()| vec![probe])
         };
         let (written, master_key) =

@@ -146,7 +146,7 @@ impl RecordingStore {
         self.confirm_mounts(result?).await
     }
 
-    async fn confirm_mounts<T>(&self, result: T) -> Result<T, RecordingError> {
+    pub(super) async fn confirm_mounts<T>(&self, result: T) -> Result<T, RecordingError> {
         self.main.confirm_mount().await?;
         if let Some(chunk_store) = &self.chunk_store {
             chunk_store.confirm_mount().await?;

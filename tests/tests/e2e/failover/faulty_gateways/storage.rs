@@ -176,6 +176,8 @@ fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::
     let is_refused = || cluster.cordctl(&delete).is_ok_and(|it| !it.status.success());
     hold_for("a worker that starts alone refuses the bare folder", COMPARISON_TIME, is_refused)?;
     it.wait_for_status("dependencies", "worker w1")?;
+    let doctor = String::from_utf8(cluster.cordctl(&["doctor"])?.stdout)?;
+    ensure!(doctor.contains("is not the cluster's") && !doctor.contains("read it back"), doctor);
 
     swap()?;
     wait_for("the audio is deleted", || {
