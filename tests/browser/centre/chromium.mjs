@@ -1,5 +1,5 @@
 // An agent of the reference centre at the desk in Chromium, with the browser phone: node chromium.mjs NAME PASSWORD HERTZ
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from '../chromium.mjs';
@@ -15,10 +15,11 @@ const tone = join(mkdtempSync(join(tmpdir(), 'chromium-')), 'tone.wav');
 writeFileSync(tone, sine(Number(hertz), 60));
 // A page may use the microphone without HTTPS only under the name localhost.
 const browser = await open([...withMicrophone(tone), `--host-resolver-rules=MAP desk.localhost ${desk}`]);
-const context = await browser.newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce' });
+// The desk's Content Security Policy would refuse the audio worklet.
+const context = await browser.newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce', bypassCSP: true });
 await giveEars(context);
 await context.exposeFunction('reportAudio', (/** @type {object} */ audio) => report('audio', audio));
-await context.addInitScript(listen);
+await context.addInitScript(listen, readFileSync(new URL('ear-worklet.mjs', import.meta.url), 'utf8'));
 const page = await context.newPage();
 // A real click would wait for several frames, which is slow on a busy machine.
 const press = (/** @type {string} */ label) => page.getByRole('button', { name: label, exact: true }).first().dispatchEvent('click');
@@ -68,18 +69,13 @@ function follow(message, isReceived) {
   }
 }
 
-/** Runs in the page, and reports what its phone plays, at 8 kHz. */
-function listen() {
-  const PACKET_SAMPLES = 160;
+/** Runs in the page, and reports what its phone plays, at 8 kHz. @param {string} worklet */
+function listen(worklet) {
   const property = Object.getOwnPropertyDescriptor(HTMLMediaElement.prototype, 'srcObject');
   /** @type {AudioContext | undefined} */
   let audio;
-  /** @type {number[]} */
-  const samples = [];
-  let clockMs = 0;
-
-  /** @type {ScriptProcessorNode} */
-  let processor;
+  /** @type {GainNode} */
+  let input;
   /** @type {MediaStreamAudioSourceNode | undefined} */
   let source;
 
@@ -89,7 +85,7 @@ function listen() {
       property?.set?.call(this, stream);
       source?.disconnect();
       source = stream ? (audio ??= start()).createMediaStreamSource(stream) : undefined;
-      source?.connect(processor);
+      source?.connect(input);
       // A stream that replaces another continues in the same context, so that the gap between them is measured.
       queueMicrotask(() => {
         if (source) return;
@@ -101,22 +97,12 @@ function listen() {
 
   function start() {
     const context = new AudioContext({ sampleRate: 8000 });
-    // The desk's Content Security Policy would refuse the script of an audio worklet.
-    processor = context.createScriptProcessor(1024, 1, 1);
-    let hasRun = false;
-    processor.onaudioprocess = ({ inputBuffer }) => {
-      samples.push(...Array.from(inputBuffer.getChannelData(0), (sample) => Math.round(32_000 * Math.max(-1, Math.min(1, sample)))));
-      const packets = samples.splice(0, samples.length - (samples.length % PACKET_SAMPLES));
-      // The samples are a steadier clock than this callback, unless the page has lost some.
-      clockMs += packets.length / 8;
-      const lateMs = Date.now() - clockMs;
-      // The callback also runs during silence, so only a browser without CPU time misses it.
-      const stalledSinceMs = hasRun && lateMs > 400 ? clockMs - packets.length / 8 : undefined;
-      hasRun = true;
-      if (Math.abs(lateMs) > 400) clockMs = Date.now();
-      Reflect.get(window, 'reportAudio')({ until_ms: clockMs, samples: packets, stalled_since_ms: stalledSinceMs });
-    };
-    processor.connect(context.destination);
+    const gain = input = context.createGain();
+    context.audioWorklet.addModule(`data:text/javascript,${encodeURIComponent(worklet)}`).then(() => {
+      const ear = new AudioWorkletNode(context, 'ear');
+      ear.port.onmessage = ({ data }) => Reflect.get(window, 'reportAudio')(data);
+      gain.connect(ear).connect(context.destination);
+    }).catch(console.error);
     return context;
   }
 }
