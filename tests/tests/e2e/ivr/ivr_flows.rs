@@ -198,7 +198,15 @@ fn callers_of_a_starting_gateway_get_their_prompts_and_their_music() -> anyhow::
         (body.starts_with("prompts are still loading") || body.starts_with("ready")).then_some(())
     })?;
 
-    queued.call(cluster.sip(1), "5003")?;
+    // The gateway refuses calls until it has learnt that it is the only one.
+    let media = wait_for("the gateway takes a call", || {
+        let call = queued.phone.call(cluster.sip(1), "5003", "+493012346");
+        let settled = queued.phone.wait(&call, "a final response", |call| {
+            matches!(call.state, TestCallState::Up | TestCallState::Ended(_))
+        });
+        settled.ok().filter(|call| call.state == TestCallState::Up)?.media
+    })?;
+    queued.rtp.play(media, G711Law::Mu, vec![0xFF; 8_000]);
     caller.call(cluster.sip(1), "5002")?;
     caller.wait_for_tone("the greeting", HELLO_HZ.into())?;
     queued.wait_for_tone("the queue's music", CHOOSE_HZ.into())?;
