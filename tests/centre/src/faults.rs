@@ -57,8 +57,8 @@ pub(crate) fn play(
     stage: &Stage<'_>,
     fault: Fault,
 ) -> anyhow::Result<()> {
-    if fault == Fault::RollingUpgrade && installation.transport != "udp" {
-        empty_first_gateway(installation)?;
+    if fault == Fault::RollingUpgrade {
+        empty_gateway(installation, GATEWAYS[0])?;
     }
 
     let ledger = stage.ledger;
@@ -122,7 +122,7 @@ fn inject(
         Fault::GatewayDrain | Fault::GatewaySigterm | Fault::GatewaySigkill => {
             remove_gateway(installation, fault)
         }
-        Fault::RollingRestart => restart_all(installation),
+        Fault::RollingRestart => restart_all(installation, false),
         Fault::RollingUpgrade => upgrade(installation),
         Fault::DiskHang => hang_disk(tenant_leader),
         Fault::DatabaseAway => stop_database(installation),
@@ -162,29 +162,32 @@ fn remove_gateway(installation: &mut Installation, fault: Fault) -> anyhow::Resu
     Ok(format!("{id} had {legs} legs, and ended with {status}"))
 }
 
-/// Follows `docs/upgrade.md`, because a gateway of release 0.1.0 cannot take over the SBC's calls.
-fn empty_first_gateway(installation: &Installation) -> anyhow::Result<()> {
-    let first = GATEWAYS[0];
-    installation::set_gateway_enabled(first, &installation.transport, false)?;
+/// Follows `docs/upgrade.md`, because a gateway of release 0.1.0 cannot take over the SBC's calls, and
+/// plays music over those that it hands over.
+fn empty_gateway(installation: &Installation, id: &str) -> anyhow::Result<()> {
+    installation::set_gateway_enabled(id, &installation.transport, false)?;
     retry("the gateway's inbound calls have ended", || {
         let calls = installation.cluster.cordctl("call list")?;
         let mut numbers = calls
             .as_array()
             .context("it is a list")?
             .iter()
-            .filter(|call| call["gateway"] == first)
+            .filter(|call| call["gateway"] == id)
             .filter_map(|call| call["number"].as_str());
         ensure!(!numbers.any(|number| number.starts_with(CENTRE_PREFIX)), "{calls}");
         Ok(())
     })
 }
 
-fn restart_all(installation: &mut Installation) -> anyhow::Result<String> {
-    let Installation { site, cluster, transport, .. } = installation;
+fn restart_all(installation: &mut Installation, is_upgrade: bool) -> anyhow::Result<String> {
     for id in PROCESSES {
+        if is_upgrade && GATEWAYS.contains(&id) {
+            empty_gateway(installation, id)?;
+        }
+        let Installation { site, cluster, transport, .. } = &mut *installation;
         let status = site.machine(id).terminate()?;
         site.start(id)?;
-        if id == GATEWAYS[0] {
+        if GATEWAYS.contains(&id) {
             installation::set_gateway_enabled(id, transport, true)?;
         }
         ensure!(status.success(), "{id} ended with {status}");
@@ -199,7 +202,7 @@ fn upgrade(installation: &mut Installation) -> anyhow::Result<String> {
     for id in PROCESSES {
         installation.site.machine(id).binary.clone_from(&program);
     }
-    restart_all(installation)?;
+    restart_all(installation, true)?;
     for id in PROCESSES {
         let running = fs::read_link(format!("/proc/{}/exe", installation.site.machine(id).pid()?))?;
         ensure!(running == program.canonicalize()?, "{id} runs {}", running.display());
