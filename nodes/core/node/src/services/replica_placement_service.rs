@@ -203,6 +203,11 @@ impl ReplicaPlacementService {
         reply: JoinReply,
     ) -> Result<JoinReply, Status> {
         let known = rows.row(number);
+        if known.is_none_or(|row| row.seal == 0)
+            && let Some(endpoint) = self.find_unregistered_duplicate(request, number).await
+        {
+            return Ok(JoinReply { refused: already_running(&request.id, &endpoint), ..reply });
+        }
         if let Some(row) = known {
             if let Some(reason) =
                 disk_rejection_reason(row, request.seal, request.life, request.empty)
@@ -215,10 +220,7 @@ impl ReplicaPlacementService {
                     remote.seal == row.seal && remote.process != request.process
                 });
                 if other {
-                    let reason = format!(
-                        "{} is already running at {}; give this node another --id, or stop the other node",
-                        request.id, row.endpoint
-                    );
+                    let reason = already_running(&request.id, &row.endpoint);
                     return Ok(JoinReply { refused: reason, ..reply });
                 }
                 let has_same_endpoint =
@@ -271,6 +273,19 @@ impl ReplicaPlacementService {
             Ok(Err(rejection)) => Ok(JoinReply { refused: rejection.detail, ..reply }),
             Err(error) => Ok(JoinReply { later: error.to_string(), ..reply }),
         }
+    }
+
+    /// Returns the address of another process that runs under the joining node's ID. A node from
+    /// `--peers` votes before it has registered, so its disk ID may not be known yet.
+    async fn find_unregistered_duplicate(
+        &self,
+        request: &JoinRequest,
+        number: u64,
+    ) -> Option<String> {
+        let member = self.shards.members().get(number);
+        let endpoint = member.filter(|member| member.endpoint != request.endpoint)?.endpoint;
+        let remote = self.describe(&endpoint).await?;
+        (remote.process != request.process && remote.info?.id == request.id).then_some(endpoint)
     }
 
     /// Returns the registered nodes together with the known cluster members that have not
@@ -332,6 +347,12 @@ impl ReplicaPlacementService {
         incoming.map_err(|_| "this node is overloaded".to_owned())?;
         result.await.map_err(|_| "the shard threads have stopped".to_owned())?
     }
+}
+
+fn already_running(id: &str, endpoint: &str) -> String {
+    format!(
+        "{id} is already running at {endpoint}; give this node another --id, or stop the other node"
+    )
 }
 
 fn no_replica(shard: u32) -> String {

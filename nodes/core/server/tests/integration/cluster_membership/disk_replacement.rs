@@ -15,8 +15,23 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Waits until all nodes are up and n1, n2 and n3 vote in every shard.
+/// Waits until the cluster has registered this start of a node, or a later one. A node is up and
+/// votes before that.
+async fn wait_for_registration(cluster: &ResizableTestCluster, id: &str, boot_count: u64) {
+    let is_registered = |view: &ClusterView| {
+        let mut rows = view.nodes.iter().filter_map(|node| node.row.as_ref());
+        rows.any(|row| row.id == id && row.life >= boot_count).then_some(())
+    };
+    cluster
+        .wait_for_view(&format!("start {boot_count} of {id} is registered"), is_registered)
+        .await;
+}
+
+/// Waits until all nodes are up, and n1, n2 and n3 have registered and vote in every shard.
 async fn wait_until_healthy(cluster: &ResizableTestCluster, what: &str) {
+    for id in ["n1", "n2", "n3"] {
+        wait_for_registration(cluster, id, 1).await;
+    }
     cluster
         .wait_for_view(what, |view| {
             let up = view.nodes.iter().all(|node| node.up);
@@ -156,7 +171,7 @@ async fn duplicate_foreign_and_stale_disks_are_rejected() {
     wait_until_healthy(&world, "n3 is registered").await;
     world.stop(3).await;
     world.start(3);
-    wait_until_healthy(&world, "n3 is registered").await;
+    wait_for_registration(&world, "n3", 3).await;
     world.stop(3).await;
     fs::rename(world.disk(3), world.dir.path().join("good"))
         .expect("the current data directory is moved aside");
@@ -170,6 +185,31 @@ async fn duplicate_foreign_and_stale_disks_are_rejected() {
     world.start(3);
     wait_until_healthy(&world, "n3 is registered again with its original disk").await;
     world.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn duplicate_of_a_peer_that_has_not_registered_is_rejected() {
+    let mut cluster = ResizableTestCluster::prepare(3, NodeConfig::default());
+    cluster.start(1);
+    cluster.start(2);
+    // n3 runs at its address, but cannot register, because its only seed does not exist.
+    cluster.join(3, &[8]);
+    wait_until("n3 is running", async || cluster.describe(3).await).await;
+    wait_for_registration(&cluster, "n1", 1).await;
+    wait_for_registration(&cluster, "n2", 1).await;
+
+    let duplicate = InProcessNode::start(NodeConfig {
+        id: "n3".into(),
+        dir: cluster.dir.path().join("second"),
+        peers: Vec::new(),
+        join: vec![cluster.endpoint(1).to_owned()],
+        grpc: cluster.endpoint(6).to_owned(),
+        ..cluster.config.clone()
+    });
+
+    let reason = duplicate.wait_for_rejection().await;
+    assert!(reason.contains(&format!("already running at {}", cluster.endpoint(3))), "{reason}");
+    cluster.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
