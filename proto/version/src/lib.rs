@@ -321,6 +321,8 @@ features! {
     DataLosses = 16,
     /// Audio without a record is a recording in quarantine.
     RecordingQuarantine = 16,
+    /// A callback attempt that rings during a gateway failover does not count.
+    CallbackFailover = 16,
 }
 
 impl Feature {

@@ -31,7 +31,7 @@ steps:
 kind: Skill
 name: billing
 ---
-{ kind: Queue, name: support, music: hold, wrap_up_seconds: 2, rona: stay-ready, callback: true }
+{ kind: Queue, name: support, music: hold, wrap_up_seconds: 2, rona: stay-ready, callback: { retry_seconds: 15 } }
 ---
 { kind: Queue, name: billing, music: hold, wrap_up_seconds: 2, rona: stay-ready, skills: { billing: 50 } }
 ---

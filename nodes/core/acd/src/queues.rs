@@ -28,7 +28,8 @@ pub(crate) use call_queueing::{
 };
 pub(crate) use callbacks::{
     abort_callback_attempt, begin_callback, callback_answered, callback_missed, cancel_callback,
-    check_new_callback, enqueue_new_callback, expire_callback, request_callback, restore_callback,
+    check_new_callback, enqueue_new_callback, expire_callback, refund_callback_attempt,
+    request_callback, restore_callback,
 };
 pub(crate) use manual_closing::{close_by_code, close_queue, close_schedule};
 pub(crate) use opening_hours::{

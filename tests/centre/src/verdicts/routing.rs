@@ -77,6 +77,7 @@ pub(super) fn customers_are_called_once(day: &Timeline<'_>, verdict: &mut Verdic
             .calls
             .iter()
             .filter(|call| call.who == customer && call.purpose.is_none())
+            .filter(|call| request.is_none() || !has_died_ringing(day, call))
             .collect();
         // A callback that is due just before an outage comes after the customer has left.
         let is_excused = calls.iter().any(|call| day.is_in_outage(&call.time))
@@ -93,6 +94,12 @@ pub(super) fn customers_are_called_once(day: &Timeline<'_>, verdict: &mut Verdic
             format!("{customer} was called {} times, and talked {talks} times", calls.len())
         });
     }
+}
+
+/// Returns whether a call reached nobody because its gateway was killed before the answer.
+fn has_died_ringing(day: &Timeline<'_>, call: &Leg<'_>) -> bool {
+    let ringing = call.time.start..call.connected_ms.unwrap_or(call.time.end);
+    call.speakers().is_empty() && day.touches(&ringing, Fault::GatewaySigkill, 0)
 }
 
 /// Returns the calls with this purpose whose caller has made a choice in the menu.

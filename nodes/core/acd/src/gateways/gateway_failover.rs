@@ -7,6 +7,8 @@
 //! A ringing leg cannot be taken over. The new gateway cancels its INVITE and rings the same phone
 //! again, unless it is the phone of a campaign's contact.
 
+use cluster_version::Feature;
+
 use super::discard_call;
 use crate::call_store::{
     CallLeg, CallState, CallStore, ConnectedParty, ConsultationStage, DesiredLegState,
@@ -178,6 +180,10 @@ fn ring_again(cx: &mut Context, key: CallKey, number: u32) {
         CallState::CallingBack { leg, until, .. } => {
             swap(leg);
             extend(until);
+            // A customer who has picked up the lost gateway's call is busy for the new one.
+            if Feature::CallbackFailover.is_enabled(cx.cluster_version) {
+                queues::refund_callback_attempt(cx, key);
+            }
         }
         CallState::Originating(origination) => {
             origination.legs.iter_mut().for_each(swap);

@@ -327,10 +327,15 @@ pub(crate) fn abort_callback_attempt(cx: &mut Context, key: CallKey) {
     cx.calls[key].state = CallState::Waiting;
     call_timeline::end_segments(cx, key, SegmentKind::Ring, SegmentResult::Cancelled);
     agents::unassign_call(cx, agent, key, "gateway lost");
+    refund_callback_attempt(cx, key);
+    defer_callback(cx, key, 1_000);
+}
+
+/// Keeps the current attempt from counting towards `attempts_max`.
+pub(crate) fn refund_callback_attempt(cx: &mut Context, key: CallKey) {
     if let Some(request) = cx.calls.callback_mut(key) {
         request.attempts = request.attempts.saturating_sub(1);
     }
-    defer_callback(cx, key, 1_000);
 }
 
 fn defer_callback(cx: &mut Context, key: CallKey, ms: u64) {
