@@ -66,7 +66,7 @@ declare_dependencies! {
         alert: "CordboardRecordingStoreFailing",
         severity: "critical",
         impact: "New recordings cannot be played. Gateways spool the audio, and lose it once their spools are full.",
-        remedy: "Check that `--recording-store` is reachable and has free space, and that its credentials are valid.",
+        remedy: "Check that `--recording-store` is reachable or mounted and has free space, and that its credentials are valid.",
     }
     /// A master key of the recordings, named by its fingerprint.
     MasterKey {

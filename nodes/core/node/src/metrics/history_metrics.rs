@@ -58,7 +58,7 @@ impl HistoryMetrics {
         );
         registry.register(
             "history_buffer_ratio",
-            "Share of this node's disk space for records that is waiting for the history database. \
+            "Share of this node's room for records that is waiting for the history database. \
              At 1, the oldest records are dropped",
             self.buffer.clone(),
         );
