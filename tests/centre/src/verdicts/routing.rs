@@ -4,7 +4,7 @@ use super::{
     Verdict,
     timeline::{Leg, Timeline},
 };
-use crate::ledger::{EndReason, Event, Purpose, Sound};
+use crate::ledger::{EndReason, Event, Fault, Purpose, Sound};
 
 /// Either greeting is right this close to the opening or the closing.
 const CLOCK_TOLERANCE_MS: u64 = 1_000;
