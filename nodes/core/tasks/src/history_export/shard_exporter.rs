@@ -415,7 +415,12 @@ impl ShardExporter {
     async fn measure_backlog(&self) -> Result<(), String> {
         let Some(after) = self.exported() else { return Ok(()) };
         // A cursor that is ahead of this node's log may be from before a quorum recovery.
-        self.records.mark_exported(self.shard, after.min(self.records.last_index(self.shard)));
+        let cursor = self.cursor.unwrap_or_default().index;
+        let newest = cursor.min(after).min(self.records.last_index(self.shard));
+        // The newest exported entry is kept. The pruned range ends only at the next stored record, so
+        // the entries without records in between would otherwise look lost.
+        self.records.mark_exported(self.shard, newest.saturating_sub(1));
+
         let known = self.progress.borrow().backlog;
         let backlog = self.read(move |store, shard| known.updated(store, shard, after)).await?;
         self.progress.send_modify(|progress| progress.backlog = backlog);

@@ -288,7 +288,7 @@ async fn an_outage_beyond_the_record_limit_loses_nothing_on_a_leader_or_a_follow
         world.fault.set(Fault::Down);
         node.apply(6..=100, 0);
         assert_eq!(node.lead(&world, 100).await.backlog.records, 95);
-        assert_eq!(node.store.stored(SHARD), 95, "the exported records made room");
+        assert_eq!(node.store.stored(SHARD), 96, "only the newest exported record is kept");
 
         world.fault.set(Fault::None);
         world.confirmed.set(Some(100));
@@ -296,6 +296,40 @@ async fn an_outage_beyond_the_record_limit_loses_nothing_on_a_leader_or_a_follow
         assert_eq!((world.calls(), world.losses.borrow().len()), (ids(1..=100), 0));
         node.apply(101..=101, 0);
         assert_eq!(node.store.stored(SHARD), 10);
+    }
+}
+
+#[tokio::test]
+async fn entries_without_records_at_the_start_of_an_outage_are_no_loss() {
+    // The entries 6 to 9 have no records. The export has passed none, some or all of them.
+    let leaders = (5..=9).map(|applied| ReplicaRole::Leader { applied });
+    for role in leaders.chain([ReplicaRole::Follower]) {
+        for is_restarted in [false, true] {
+            let (world, mut first, mut node) = (World::default(), Node::new(10), Node::new(10));
+            node.store.expect_export(true);
+            first.apply(1..=5, 0);
+            first.lead(&world, 5).await;
+            node.apply(1..=5, 0);
+            node.run(&world, role).await;
+
+            world.fault.set(Fault::Down);
+            node.apply(10..=12, 0);
+            node.run(&world, role).await;
+            node.apply(13..=40, 0);
+            if is_restarted {
+                node.exporter = ShardExporter::new(SHARD, node.store.clone());
+            }
+
+            world.fault.set(Fault::None);
+            world.confirmed.set(Some(40));
+            node.lead(&world, 40).await;
+            assert_eq!(world.calls(), [ids(1..=5), ids(10..=40)].concat());
+            assert_eq!(
+                (world.losses.take(), world.batches_after_gap.get()),
+                (vec![], 0),
+                "{role:?}"
+            );
+        }
     }
 }
 
