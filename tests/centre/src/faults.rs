@@ -65,7 +65,9 @@ pub(crate) fn play(
     let began_ms = unix_ms();
     let is_repaired = AtomicBool::new(false);
     let is_done = || is_repaired.load(Ordering::Relaxed) || stage.is_over();
-    let has_waited = || is_done() && unix_ms() > began_ms + WAIT_MS_MIN;
+    // An upgrade waits until the last old gateway is empty, so its callers cannot wait for its end.
+    let may_leave = || fault == Fault::RollingUpgrade || is_done();
+    let has_waited = || may_leave() && unix_ms() > began_ms + WAIT_MS_MIN;
 
     thread::scope(|scope| {
         let waiting = [(); WAITING_CALLERS].map(|()| extra_number());
