@@ -1,10 +1,11 @@
 // An agent of the reference centre at the desk in Chromium, with the browser phone: node chromium.mjs NAME PASSWORD HERTZ
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from '../chromium.mjs';
 import { giveEars, withMicrophone } from '../ears.mjs';
 import { sine } from '../sine.mjs';
+import { listen, watchReception } from './page-probes.mjs';
 import { followCommands, report } from './phone-events.mjs';
 
 const [name = '', password = '', hertz] = process.argv.slice(2);
@@ -15,11 +16,12 @@ const tone = join(mkdtempSync(join(tmpdir(), 'chromium-')), 'tone.wav');
 writeFileSync(tone, sine(Number(hertz), 60));
 // A page may use the microphone without HTTPS only under the name localhost.
 const browser = await open([...withMicrophone(tone), `--host-resolver-rules=MAP desk.localhost ${desk}`]);
-// The desk's Content Security Policy would refuse the audio worklet.
-const context = await browser.newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce', bypassCSP: true });
+const context = await browser.newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce' });
 await giveEars(context);
 await context.exposeFunction('reportAudio', (/** @type {object} */ audio) => report('audio', audio));
-await context.addInitScript(listen, readFileSync(new URL('ear-worklet.mjs', import.meta.url), 'utf8'));
+await context.addInitScript(listen);
+await context.exposeFunction('logReception', (/** @type {string} */ line) => console.error(new Date().toISOString(), line));
+await context.addInitScript(watchReception);
 const page = await context.newPage();
 // A real click would wait for several frames, which is slow on a busy machine.
 const press = (/** @type {string} */ label) => page.getByRole('button', { name: label, exact: true }).first().dispatchEvent('click');
@@ -66,43 +68,5 @@ function follow(message, isReceived) {
   } else if (id && id === callId && /^(BYE|CANCEL|SIP\/2\.0 481) /.test(line)) {
     callId = '';
     report('ended');
-  }
-}
-
-/** Runs in the page, and reports what its phone plays, at 8 kHz. @param {string} worklet */
-function listen(worklet) {
-  const property = Object.getOwnPropertyDescriptor(HTMLMediaElement.prototype, 'srcObject');
-  /** @type {AudioContext | undefined} */
-  let audio;
-  /** @type {GainNode} */
-  let input;
-  /** @type {MediaStreamAudioSourceNode | undefined} */
-  let source;
-
-  Object.defineProperty(HTMLMediaElement.prototype, 'srcObject', {
-    ...property,
-    set(/** @type {MediaStream | null} */ stream) {
-      property?.set?.call(this, stream);
-      source?.disconnect();
-      source = stream ? (audio ??= start()).createMediaStreamSource(stream) : undefined;
-      source?.connect(input);
-      // A stream that replaces another continues in the same context, so that the gap between them is measured.
-      queueMicrotask(() => {
-        if (source) return;
-        void audio?.close();
-        audio = undefined;
-      });
-    },
-  });
-
-  function start() {
-    const context = new AudioContext({ sampleRate: 8000 });
-    const gain = input = context.createGain();
-    context.audioWorklet.addModule(`data:text/javascript,${encodeURIComponent(worklet)}`).then(() => {
-      const ear = new AudioWorkletNode(context, 'ear');
-      ear.port.onmessage = ({ data }) => Reflect.get(window, 'reportAudio')(data);
-      gain.connect(ear).connect(context.destination);
-    }).catch(console.error);
-    return context;
   }
 }
