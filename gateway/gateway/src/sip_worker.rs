@@ -290,12 +290,10 @@ impl SipWorker {
     fn on_directory_changed(&mut self) {
         let Some(view) = self.config.directory.load_full() else { return };
         self.admission.set_view(&view);
+        self.relay = Some(StatelessProxy::new(&self.config.endpoint_config(&view)));
         match self.reconciler.as_mut() {
             Some(reconciler) => reconciler.set_view(view),
-            None => {
-                self.relay = Some(StatelessProxy::new(&self.config.endpoint_config(&view)));
-                self.reconciler = Some(self.config.reconciler(view));
-            }
+            None => self.reconciler = Some(self.config.reconciler(view)),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::public_types::{Codec, OpusPolicy, RemoteMedia};
+use crate::public_types::{Codec, OpusPolicy, RemoteMedia, TransportFlow};
 use cluster_version::Feature;
 
 /// Configuration of an `Endpoint`.
@@ -120,6 +120,19 @@ impl EndpointConfig {
     /// Returns whether WebRTC is configured and supported by the cluster version.
     pub(crate) fn supports_webrtc(&self) -> bool {
         self.fingerprint.is_some() && Feature::WebRtc.is_enabled(self.cluster_version)
+    }
+
+    /// Returns whether SDP on this flow may carry SRTP keys. RFC 4568 8.3 requires a secure
+    /// transport.
+    pub(crate) fn allows_srtp_keys(&self, flow: TransportFlow) -> bool {
+        flow.transport.is_secure() || self.srtp_keys_on_any_transport
+    }
+
+    /// Returns whether SRTP keys are encrypted on their way to another gateway. That needs a cluster
+    /// version at which every gateway can decrypt them.
+    pub(crate) fn wraps_srtp_keys(&self) -> bool {
+        Feature::WrappedSrtpKeys.is_enabled(self.cluster_version)
+            && !self.srtp_keys_on_any_transport
     }
 
     /// Returns the codecs from `requested` that are enabled at the current cluster version. An

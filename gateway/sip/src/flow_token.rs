@@ -10,6 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use crate::leg_tag::ClusterSecretKeys;
 use crate::public_types::{Transport, TransportFlow};
+use crate::uri::Uri;
 
 /// Prefix of every flow token.
 const PREFIX: &str = "cbf.";
@@ -42,14 +43,7 @@ impl FlowTokenCodec {
         let text = std::str::from_utf8(token).ok()?.strip_prefix(PREFIX)?;
         let (head, mac) = text.rsplit_once('.')?;
         let mut parts = head.split('.');
-        let transport = match parts.next()? {
-            "0" => Transport::Udp,
-            "1" => Transport::Tcp,
-            "2" => Transport::Tls,
-            "3" => Transport::Ws,
-            "4" => Transport::Wss,
-            _ => return None,
-        };
+        let transport = transport(parts.next()?.as_bytes())?;
         if mac.len() != 16 || u64::from_str_radix(mac, 16).ok()? ^ self.mac(head, transport) != 0 {
             return None;
         }
@@ -81,6 +75,26 @@ impl FlowTokenCodec {
 /// Returns whether a user part has the prefix of a flow token.
 pub(crate) fn is_flow_token(user: &[u8]) -> bool {
     user.starts_with(PREFIX.as_bytes())
+}
+
+/// Returns whether a Route value has the flow token of a phone that is connected over TLS or secure
+/// WebSocket, at any gateway. The token is not verified, which only its issuer can do.
+pub(crate) fn leads_to_secure_flow(route: &[u8]) -> bool {
+    let Some(uri) = Uri::from_header_value(route) else { return false };
+    let number = uri.user.strip_prefix(PREFIX.as_bytes()).and_then(|head| head.first());
+    number.and_then(|number| transport(&[*number])).is_some_and(Transport::is_secure)
+}
+
+/// Reads the first part of a flow token.
+fn transport(number: &[u8]) -> Option<Transport> {
+    match number {
+        b"0" => Some(Transport::Udp),
+        b"1" => Some(Transport::Tcp),
+        b"2" => Some(Transport::Tls),
+        b"3" => Some(Transport::Ws),
+        b"4" => Some(Transport::Wss),
+        _ => None,
+    }
 }
 
 /// Extracts the flow token from a Route header value, without verifying it. Returns `None` unless

@@ -24,6 +24,7 @@ mod endpoint;
 mod endpoint_config;
 mod flow_token;
 mod forwarding_party;
+mod key_wrap;
 pub mod leg_tag;
 mod media_session;
 mod message_head;

@@ -10,6 +10,7 @@ use bytes::Bytes;
 
 use crate::endpoint_config::{EndpointConfig, SipLimits};
 use crate::flow_token::{self, FlowTokenCodec};
+use crate::key_wrap::KeyWrap;
 use crate::leg_tag::{self, ClusterSecretKeys};
 use crate::message_head::{MessageHead, StartLine};
 use crate::message_parser::{self, Method, ParsedMessage, Request};
@@ -52,6 +53,8 @@ pub enum StatelessProxyAction {
 /// A stateless SIP proxy. Every SIP worker of every gateway can have its own.
 pub struct StatelessProxy {
     flow_tokens: FlowTokenCodec,
+    key_wrap: KeyWrap,
+    wraps_srtp_keys: bool,
     secure_host_port: String,
     limits: SipLimits,
 }
@@ -71,6 +74,8 @@ impl StatelessProxy {
         let flow_tokens = flow_token_codec(config);
         Self {
             flow_tokens,
+            key_wrap: KeyWrap::new(&config.secret),
+            wraps_srtp_keys: config.wraps_srtp_keys(),
             secure_host_port: message_writer::secure_host_port(config),
             limits: config.limits,
         }
@@ -84,7 +89,7 @@ impl StatelessProxy {
     #[must_use]
     pub fn classify(&self, from: TransportFlow, head: &MessageHead<'_>) -> StatelessProxyAction {
         let uri = match head.start {
-            StartLine::Response(_) => return self.forward_response(head.bytes),
+            StartLine::Response(_) => return self.forward_response(head.bytes, from),
             StartLine::Request { uri, .. } => uri,
             StartLine::Ping | StartLine::NotSip => return StatelessProxyAction::Local,
         };
@@ -219,7 +224,19 @@ impl StatelessProxy {
             }
             message_writer::line(&mut out, name, value);
         }
-        StatelessProxyAction::Forward { flow: to, bytes: finish(out, body, has_length) }
+        let bytes = self.protect_keys(finish(out, body, has_length), from, to);
+        StatelessProxyAction::Forward { flow: to, bytes }
+    }
+
+    /// Wraps the SRTP keys of a message that leaves a secure connection for another gateway, and
+    /// unwraps those of one that enters such a connection.
+    fn protect_keys(&self, message: Bytes, from: TransportFlow, to: TransportFlow) -> Bytes {
+        let changed = match (from.transport.is_secure(), to.transport.is_secure()) {
+            (true, false) if self.wraps_srtp_keys => self.key_wrap.wrap(&message),
+            (false, true) => self.key_wrap.unwrap(&message),
+            _ => None,
+        };
+        changed.unwrap_or(message)
     }
 
     fn write_via(
@@ -273,7 +290,7 @@ impl StatelessProxy {
 
     /// Relays a response back to the sender of the request that this proxy forwarded, after
     /// removing the proxy's own Via (RFC 3261 16.7, 16.11).
-    fn forward_response(&self, bytes: &[u8]) -> StatelessProxyAction {
+    fn forward_response(&self, bytes: &[u8], from: TransportFlow) -> StatelessProxyAction {
         let values: Vec<&[u8]> =
             vias(raw_headers::fields(bytes).take(self.limits.headers_max)).take(2).collect();
         let [own, next] = values[..] else { return StatelessProxyAction::Local };
@@ -302,7 +319,8 @@ impl StatelessProxy {
             }
             message_writer::line(&mut out, name, value);
         }
-        StatelessProxyAction::Respond { flow, bytes: finish(out, body, has_length) }
+        let bytes = self.protect_keys(finish(out, body, has_length), from, flow);
+        StatelessProxyAction::Respond { flow, bytes }
     }
 
     fn response_flow(&self, bytes: &[u8], own: &[u8], next: &[u8]) -> Option<TransportFlow> {

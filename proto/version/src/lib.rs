@@ -323,6 +323,8 @@ features! {
     RecordingQuarantine = 16,
     /// A callback attempt that rings during a gateway failover does not count.
     CallbackFailover = 16,
+    /// Gateways encrypt the SRTP keys in the SIP messages that they relay to each other.
+    WrappedSrtpKeys = 16,
 }
 
 impl Feature {

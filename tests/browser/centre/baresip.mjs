@@ -28,7 +28,13 @@ writeFileSync(join(folder, 'accounts'), [
 
 const baresip = spawn('baresip', ['-f', folder, '-4', '-s'], { stdio: ['ignore', 'pipe', 'inherit'] });
 baresip.stdout.pipe(process.stderr);
-await new Promise((registered) => createInterface({ input: baresip.stdout }).on('line', (line) => /200 OK.*binding/.test(line) && registered(line)));
+const trace = createInterface({ input: baresip.stdout });
+// baresip has no event for an offer that it cannot accept.
+trace.on('line', (line) => {
+  const status = /SIP\/2\.0 (415|488|606) /.exec(line)?.[1];
+  if (status) report('refused', { status: Number(status) });
+});
+await new Promise((registered) => trace.on('line', (line) => /200 OK.*binding/.test(line) && registered(line)));
 const control = connect(CONTROL_PORT, '127.0.0.1').setEncoding('utf8');
 report('ready');
 

@@ -1,7 +1,7 @@
 // The interface between a real phone and the reference centre: JSON lines on the standard output, and commands on the standard input.
 import { createInterface } from 'node:readline';
 
-/** Reports that the phone is `ready`, `rang`, is `connected`, has `ended` its call or plays `audio`. @param {string} event @param {object} fields */
+/** Reports that the phone is `ready`, `rang`, `refused` an offer, is `connected`, has `ended` its call or plays `audio`. @param {string} event @param {object} fields */
 export function report(event, fields = {}) {
   console.log(JSON.stringify({ event, ...fields }));
 }

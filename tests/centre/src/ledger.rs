@@ -38,6 +38,7 @@ pub(crate) enum Event {
     Listed { campaign: String },
     Dialled { call: String, number: String, purpose: Purpose },
     Rang { call: String, from: String },
+    RefusedOffer { status: u16 },
     Connected { call: String },
     Pressed { call: String, key: u8 },
     Heard { call: String, sound: Sound, since_ms: u64, until_ms: u64 },

@@ -16,10 +16,11 @@ use crate::ledger::Entry;
 /// A rule checks each case that it applies to.
 type Rule = fn(&Timeline<'_>, &mut Verdict);
 
-const RULES: [(&str, Rule); 18] = [
+const RULES: [(&str, Rule); 19] = [
     ("the day ran as planned", operations::day_ran_as_planned),
     ("callers are answered within 5 s", calls::callers_are_answered),
     ("no call is lost", calls::no_call_is_lost),
+    ("phones can accept each offer", calls::offers_are_acceptable),
     ("audio gaps are short", calls::audio_gaps_are_short),
     ("both parties hear each other", calls::parties_hear_each_other),
     ("the centre keeps its hours", routing::hours_are_kept),

@@ -286,7 +286,8 @@ fn answer_offer(
     if !has_content_type(request, "application/sdp") {
         return Err(415.into());
     }
-    let mut accepted = core.accepted_media(leg.dialog.flow, leg.audio.srtp, &leg.audio.codecs);
+    let allows_keys = core.route_allows_srtp_keys(leg.dialog.flow, &leg.dialog.routes);
+    let mut accepted = core.accepted_media(allows_keys, leg.audio.srtp, &leg.audio.codecs);
     accepted.sdes &= local.crypto.is_some();
     accepted.plain &= leg.audio.webrtc.is_none();
     accepted.webrtc &= leg.audio.webrtc.is_some();

@@ -107,7 +107,7 @@ impl Endpoint {
             srtp,
         );
         if srtp == SrtpPolicy::Required
-            && !self.core.allows_srtp_keys(flow)
+            && !self.core.config.allows_srtp_keys(flow)
             && !self.core.config.supports_webrtc()
         {
             return Err(488.into());
@@ -280,7 +280,7 @@ impl Endpoint {
         let offer = sdp::parse(
             body,
             &config.limits,
-            &self.core.accepted_media(flow, audio.srtp, &audio.codecs),
+            &self.core.accepted_media(config.allows_srtp_keys(flow), audio.srtp, &audio.codecs),
         )?;
         if config.can_reach(&offer.media) { Ok(offer) } else { Err(SdpError::NotAcceptable) }
     }
@@ -388,7 +388,7 @@ pub(super) fn media_for_answer(
     match &offered.offer {
         Some(offer) if offer.media.crypto.is_some() => media.crypto.map(|_| media),
         Some(_) => Some(LocalMedia { crypto: None, ..media }),
-        None => core.media_to_offer(media, offered.template.flow, leg.audio.srtp),
+        None => leg.audio.srtp.offer(media, core.config.allows_srtp_keys(offered.template.flow)),
     }
 }
 

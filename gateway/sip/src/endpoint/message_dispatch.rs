@@ -19,7 +19,12 @@ impl Endpoint {
         bytes: &[u8],
         access: &dyn DidAndAuthLookup,
     ) {
-        match message_parser::parse(bytes, flow, &self.core.config.limits) {
+        // Only another gateway sends wrapped keys, over UDP.
+        let is_datagram = !flow.transport.is_reliable();
+        let unwrapped = is_datagram.then(|| self.core.key_wrap.unwrap(bytes)).flatten();
+        let message = unwrapped.as_deref().unwrap_or(bytes);
+
+        match message_parser::parse(message, flow, &self.core.config.limits) {
             ParsedMessage::Request(request) => match self.stray_call(flow, &request, access) {
                 Some((tenant, call)) => {
                     let bytes = Bytes::copy_from_slice(bytes);

@@ -96,7 +96,7 @@ impl Endpoint {
             && !attempt.without_srtp;
         let media = match to_browser {
             true => Some(LocalMedia { crypto: None, ..invite.media }),
-            false => self.core.media_to_offer(invite.media, flow, srtp),
+            false => srtp.offer(invite.media, self.core.route_allows_srtp_keys(flow, route)),
         };
         let Some(media) = media else {
             return self.core.emit(EndpointEffect::Ended {

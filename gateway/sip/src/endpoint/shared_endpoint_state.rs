@@ -10,12 +10,13 @@ use crate::call_leg::CallLeg;
 use crate::dialog::Dialog;
 use crate::digest_client;
 use crate::endpoint_config::EndpointConfig;
-use crate::flow_token::FlowTokenCodec;
+use crate::flow_token::{self, FlowTokenCodec};
+use crate::key_wrap::KeyWrap;
 use crate::leg_tag::ClusterSecretKeys;
 use crate::message_parser::{Method, Request};
 use crate::public_types::{
-    ClientCredentials, Codec, EndpointEffect, LegId, LocalMedia, SrtpPolicy, TimestampMs,
-    Transport, TransportFlow,
+    ClientCredentials, Codec, EndpointEffect, LegId, SrtpPolicy, TimestampMs, Transport,
+    TransportFlow,
 };
 use crate::response_template::ResponseTemplate;
 use crate::sdp::AcceptableMediaTypes;
@@ -34,6 +35,7 @@ pub(crate) struct SharedEndpointState {
     /// Encodes and verifies this gateway's flow tokens (RFC 5626), which identify a phone's
     /// connection or NAT binding.
     pub(crate) flow_tokens: FlowTokenCodec,
+    pub(crate) key_wrap: KeyWrap,
     pub(crate) timers: TimerHeap,
     pub(crate) server_transactions: PrehashedMap<ServerTransaction>,
     /// Client transactions by key. The map is ordered so that `flow_failed` iterates over it
@@ -58,6 +60,7 @@ impl SharedEndpointState {
                 .for_cluster_version(config.cluster_version),
             host_port: message_writer::host_port(&config),
             flow_tokens: stateless_proxy::flow_token_codec(&config),
+            key_wrap: KeyWrap::new(&config.secret),
             config,
             timers: TimerHeap::default(),
             server_transactions: PrehashedMap::default(),
@@ -70,6 +73,9 @@ impl SharedEndpointState {
     }
 
     pub(crate) fn send(&mut self, flow: TransportFlow, bytes: Bytes) {
+        // A message with keys takes an unencrypted flow only on its way to another gateway.
+        let must_wrap = !flow.transport.is_secure() && self.config.wraps_srtp_keys();
+        let bytes = must_wrap.then(|| self.key_wrap.wrap(&bytes)).flatten().unwrap_or(bytes);
         self.effects.push_back(EndpointEffect::Send { flow, bytes });
     }
 
@@ -348,34 +354,26 @@ impl SharedEndpointState {
         out.extend_from_slice(b">\r\n");
     }
 
-    /// Returns whether SDP on this flow may carry SRTP keys. RFC 4568 7 requires a secure
-    /// transport.
-    pub(crate) fn allows_srtp_keys(&self, flow: TransportFlow) -> bool {
-        flow.transport.is_secure() || self.config.srtp_keys_on_any_transport
-    }
-
-    /// Returns the local media to offer on this flow, or `None` if SRTP is required but not
-    /// possible.
-    pub(crate) fn media_to_offer(
+    /// Returns whether SDP on this flow and route may carry SRTP keys. If another gateway relays the
+    /// messages, its connection to the phone decides.
+    pub(crate) fn route_allows_srtp_keys(
         &self,
-        media: LocalMedia,
         flow: TransportFlow,
-        srtp: SrtpPolicy,
-    ) -> Option<LocalMedia> {
-        let crypto =
-            media.crypto.filter(|_| srtp != SrtpPolicy::Disabled && self.allows_srtp_keys(flow));
-        (crypto.is_some() || srtp != SrtpPolicy::Required).then_some(LocalMedia { crypto, ..media })
+        route: &[impl AsRef<[u8]>],
+    ) -> bool {
+        self.config.allows_srtp_keys(flow)
+            || route.first().is_some_and(|first| flow_token::leads_to_secure_flow(first.as_ref()))
     }
 
     /// Returns the media types (plain RTP, SDES-SRTP or WebRTC) and codecs that may be accepted
-    /// from an SDP offer, given the SIP transport and the SRTP policy.
+    /// from an SDP offer, given the SRTP policy and whether the route may carry keys.
     pub(crate) fn accepted_media<'a>(
         &self,
-        flow: TransportFlow,
+        allows_keys: bool,
         srtp: SrtpPolicy,
         codecs: &'a [Codec],
     ) -> AcceptableMediaTypes<'a> {
-        let keys = srtp != SrtpPolicy::Disabled && self.allows_srtp_keys(flow);
+        let keys = srtp != SrtpPolicy::Disabled && allows_keys;
         let (plain, webrtc) = (srtp != SrtpPolicy::Required, self.config.supports_webrtc());
         AcceptableMediaTypes {
             plain,

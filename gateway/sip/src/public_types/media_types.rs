@@ -83,8 +83,8 @@ impl MediaDirection {
     }
 }
 
-/// Whether a leg uses SRTP (RFC 4568). Keys are sent only over TLS and WSS, unless
-/// `EndpointConfig::srtp_keys_on_any_transport` is set.
+/// Whether a leg uses SRTP (RFC 4568). Keys are sent only to a peer that is connected over TLS or
+/// WSS, unless `EndpointConfig::srtp_keys_on_any_transport` is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum SrtpPolicy {
     /// Outgoing calls offer SRTP on secure transports and then require it. Incoming calls follow
@@ -98,6 +98,14 @@ pub enum SrtpPolicy {
     Optional,
     /// SRTP is mandatory, so calls fail on transports that must not carry keys.
     Required,
+}
+
+impl SrtpPolicy {
+    /// Returns the local media to offer, or `None` if SRTP is required but not possible.
+    pub(crate) fn offer(self, media: LocalMedia, allows_keys: bool) -> Option<LocalMedia> {
+        let crypto = media.crypto.filter(|_| self != Self::Disabled && allows_keys);
+        (crypto.is_some() || self != Self::Required).then_some(LocalMedia { crypto, ..media })
+    }
 }
 
 /// The remote party's DTLS-SRTP (RFC 5763) and ICE (RFC 8839) parameters.

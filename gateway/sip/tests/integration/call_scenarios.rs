@@ -24,6 +24,7 @@ mod prack;
 mod refer;
 mod registrar;
 mod registration_client;
+mod relayed_srtp;
 mod session_timers;
 mod srtp;
 mod srtp_policy;

@@ -140,11 +140,12 @@ fn ask_for_transfer(call: &mut Call<'_>, talk_ms: u64) -> EndReason {
     converse(call, talk_ms)
 }
 
-/// Takes a call from the centre if the phone rings, and returns whether it did.
+/// Takes a call from the centre if the phone rings, and returns whether an agent spoke in it. A
+/// customer who has reached nobody still expects a call.
 fn take_call(handset: &Handset<'_>, talk_ms: u64) -> anyhow::Result<bool> {
     let Some(mut call) = handset.incoming_call()? else { return Ok(false) };
     call.answer_after(1_000);
     let reason = converse(&mut call, talk_ms);
     call.hang_up(reason);
-    Ok(true)
+    Ok(reason == EndReason::Done)
 }

@@ -27,6 +27,7 @@ use crate::ledger::{EndReason, Event};
 enum PhoneEvent {
     Ready,
     Rang { call: String, from: String },
+    Refused { status: u16 },
     Connected,
     Audio { until_ms: u64, samples: Vec<i16>, stalled_since_ms: Option<u64> },
     Ended,
@@ -91,6 +92,7 @@ fn follow(
                     played_ms: unix_ms(),
                 });
             }
+            (Some(PhoneEvent::Refused { status }), _) => write(Event::RefusedOffer { status }),
             (Some(PhoneEvent::Connected), Some(call)) => {
                 call.last_sound_ms = Some(unix_ms());
                 write(Event::Connected { call: call.id.clone() });

@@ -4,7 +4,7 @@ use super::{
     Verdict,
     timeline::{Leg, Timeline, overlap},
 };
-use crate::ledger::{EndReason, Fault, Purpose, Sound};
+use crate::ledger::{EndReason, Event, Fault, Purpose, Sound};
 
 const ANSWER_MS_MAX: u64 = 5_000;
 const PACKET_MS: u64 = 20;
@@ -65,6 +65,19 @@ fn loss(call: &Leg<'_>) -> Option<&'static str> {
         Some(EndReason::Remote) if !is_closed && !awaits_callback => Some("was disconnected"),
         _ if is_requeued => Some("lost the agent in the call that ended"),
         _ => None,
+    }
+}
+
+/// The caller notices nothing of a refused offer, because another agent takes the call.
+pub(super) fn offers_are_acceptable(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for entry in day.entries {
+        match entry.event {
+            Event::Rang { .. } => verdict.check(true, String::new),
+            Event::RefusedOffer { status } => verdict.check(false, || {
+                format!("the phone of {} answered {status} {}", entry.who, day.when(entry.at_ms))
+            }),
+            _ => {}
+        }
     }
 }
 

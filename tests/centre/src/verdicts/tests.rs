@@ -164,6 +164,11 @@ fn disconnection_silence_and_another_agent_are_lost_calls() {
 }
 
 #[test]
+fn offer_that_a_phone_refuses_fails() {
+    expect(|day| day.add(30_000, "anna", "refused-offer", json!({ "status": 488 })), &["offer"]);
+}
+
+#[test]
 fn gap_limit_depends_on_the_fault() {
     let gap_during = |fault, gap_ms| {
         move |day: &mut Day| {

@@ -143,7 +143,7 @@ fn tcp_phone_answers_call_held_by_other_gateway() -> anyhow::Result<()> {
 }
 
 #[test]
-fn tls_phone_uses_srtp_with_unencrypted_caller() -> anyhow::Result<()> {
+fn tls_phone_uses_srtp_whichever_gateway_has_the_call() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let mut cluster = DevCluster::start_on(ports.clone(), DevClusterOptions::one_node(CONFIG))?;
     let generated = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()])?;
@@ -172,7 +172,17 @@ fn tls_phone_uses_srtp_with_unencrypted_caller() -> anyhow::Result<()> {
     )?;
     let mut fixture = SoftphoneCallFixture::start(&ports, &cluster, phone)?;
     check_hangup_from_both_sides(&mut fixture, &cluster, gateway.sip)?;
+
+    // The phone is not connected to the gateway that has this call.
+    cluster.wait_for_agent("erik", "ready")?;
+    fixture.connect_call(cluster.sip(1))?;
+    fixture.phone.send_command("hold")?;
+    wait_for("the hold is accepted", || {
+        fixture.phone.output().contains("a=recvonly").then_some(())
+    })
+    .with_context(|| fixture.phone.output())?;
+
     let output = fixture.phone.output();
-    ensure!(output.contains("RTP/SAVP") && output.contains("a=crypto:"), "{output}");
+    ensure!(output.contains("RTP/SAVP") && !output.contains("RTP/AVP"), "{output}");
     Ok(())
 }

@@ -18,11 +18,11 @@ fn phone_flow() -> TransportFlow {
     tcp("198.51.100.20:41000", 3)
 }
 
-fn owner_address() -> TransportFlow {
+pub(super) fn owner_address() -> TransportFlow {
     udp("192.0.2.1:5060")
 }
 
-fn edge_address() -> TransportFlow {
+pub(super) fn edge_address() -> TransportFlow {
     udp("192.0.2.2:5060")
 }
 
@@ -42,7 +42,7 @@ fn edge() -> EndpointHarness {
 }
 
 #[track_caller]
-fn expect_forward(action: StatelessProxyAction) -> (TransportFlow, String) {
+pub(super) fn expect_forward(action: StatelessProxyAction) -> (TransportFlow, String) {
     let StatelessProxyAction::Forward { flow, bytes } = action else {
         panic!("expected a forwarded request, got {action:?}")
     };
@@ -52,7 +52,7 @@ fn expect_forward(action: StatelessProxyAction) -> (TransportFlow, String) {
 }
 
 #[track_caller]
-fn expect_response(action: StatelessProxyAction) -> (TransportFlow, String) {
+pub(super) fn expect_response(action: StatelessProxyAction) -> (TransportFlow, String) {
     let StatelessProxyAction::Respond { flow, bytes } = action else {
         panic!("expected a response, got {action:?}")
     };
@@ -128,7 +128,7 @@ fn call_phone(owner: &mut EndpointHarness) -> (String, String) {
 }
 
 /// Builds the phone's response, copying every Via and Record-Route of the request.
-fn phone_response(request: &str, status: &str, sdp: &str) -> String {
+pub(super) fn phone_response(request: &str, status: &str, sdp: &str) -> String {
     let lines = |name: &str| -> String {
         let start = format!("{name}: ");
         request
@@ -192,7 +192,7 @@ fn relay_phone_request(
     response
 }
 
-fn phone_request(method: &str, cseq: u32, at_phone: &str) -> String {
+pub(super) fn phone_request(method: &str, cseq: u32, at_phone: &str) -> String {
     let target = field(at_phone, "Contact").trim_matches(['<', '>']).to_owned();
     let routes: Vec<&str> =
         at_phone.lines().filter_map(|line| line.strip_prefix("Record-Route: ")).collect();
