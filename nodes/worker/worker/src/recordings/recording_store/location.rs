@@ -27,6 +27,9 @@ pub(super) struct Location {
     /// If the location is a folder, its path. A writer that is killed leaves a temporary file there,
     /// which `objects` neither lists nor deletes.
     folder: Option<PathBuf>,
+    /// The folder as the flag names it, under which the database has its marker. A link can be lost
+    /// like a mount, so it is not resolved.
+    folder_name: Option<String>,
     /// The marker that the folder has had. Nothing expires in a folder, so only a lost mount removes it.
     marker: Mutex<Option<String>>,
     /// The marker that the database is known to have for the folder.
@@ -48,6 +51,7 @@ impl Location {
                 objects: Arc::new(objects),
                 store,
                 folder: None,
+                folder_name: None,
                 marker: Mutex::default(),
                 noted_marker: Mutex::default(),
                 health: Arc::default(),
@@ -59,7 +63,13 @@ impl Location {
         fs::create_dir_all(&folder).with_context(context)?;
         // A file must survive a power failure before its chunks are deleted.
         let objects = LocalFileSystem::new_with_prefix(&folder).with_context(context)?;
-        Ok(Self::in_folder(Arc::new(objects.with_fsync(true)), folder))
+
+        let mut opened = Self::in_folder(Arc::new(objects.with_fsync(true)), folder);
+        if !location.contains("://") {
+            let named: PathBuf = std::path::absolute(location)?.components().collect();
+            opened.folder_name = Some(named.to_string_lossy().into_owned());
+        }
+        Ok(opened)
     }
 
     pub(super) fn in_folder(objects: Arc<dyn ObjectStore>, folder: PathBuf) -> Self {
@@ -67,6 +77,7 @@ impl Location {
         Self {
             objects,
             store,
+            folder_name: Some(folder.to_string_lossy().into_owned()),
             folder: Some(folder),
             marker: Mutex::default(),
             noted_marker: Mutex::default(),
@@ -80,9 +91,9 @@ impl Location {
 
     /// Expects the marker that the folder had before this worker started.
     pub(super) async fn recall_marker(&self, database: &Database) -> Result<(), history_db::Error> {
-        let folder = self.folder.as_ref().filter(|_| lock(&self.noted_marker).is_none());
+        let folder = self.folder_name.as_ref().filter(|_| lock(&self.noted_marker).is_none());
         if let Some(folder) = folder
-            && let Some(marker) = database.folder_marker(&folder.to_string_lossy()).await?
+            && let Some(marker) = database.folder_marker(folder).await?
         {
             *lock(&self.noted_marker) = Some(marker);
         }
@@ -94,8 +105,8 @@ impl Location {
         let marker = lock(&self.marker).clone();
         let is_new = marker != *lock(&self.noted_marker);
         if is_new
-            && let (Some(folder), Some(marker)) = (&self.folder, marker)
-            && database.set_folder_marker(&folder.to_string_lossy(), &marker).await?
+            && let (Some(folder), Some(marker)) = (&self.folder_name, marker)
+            && database.set_folder_marker(folder, &marker).await?
         {
             *lock(&self.noted_marker) = Some(marker);
         }
@@ -224,5 +235,28 @@ fn ignore_missing(removal: std::io::Result<()>) -> Result<(), RecordingError> {
             Err(store_error("delete from", &error.to_string()))
         }
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn folder_keeps_its_name_when_a_bare_one_replaces_its_link() -> anyhow::Result<()> {
+        let root = tempfile::tempdir()?;
+        let [volume, link] = ["volume", "link"].map(|name| root.path().join(name));
+        let name_of = |path: String| {
+            let location = Location::open(&path, Environment::new(), NetworkSettings::default());
+            location.map(|location| location.folder_name)
+        };
+        fs::create_dir(&volume)?;
+        std::os::unix::fs::symlink(&volume, &link)?;
+        let linked = name_of(format!("{}/", link.display()))?;
+
+        fs::remove_file(&link)?;
+        assert_eq!(name_of(link.display().to_string())?, linked);
+        assert_ne!(name_of(volume.display().to_string())?, linked);
+        Ok(())
     }
 }
