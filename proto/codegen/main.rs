@@ -33,6 +33,7 @@ const CORE_FILES: &[&str] = &[
     "database.proto",
     "desk.proto",
     "document.proto",
+    "emergency.proto",
     "erasure.proto",
     "flows.proto",
     "health.proto",
@@ -178,6 +179,11 @@ fn message_config() -> prost_build::Config {
         .boxed(".cordboard.v1.Document.kind.centre")
         .boxed(".cordboard.v1.Document.kind.campaign")
         .boxed(".cordboard.v1.Document.kind.inbox")
+        .boxed(".cordboard.v1.Document.kind.site")
+        // Few alerts are about an emergency call.
+        .boxed(".cordboard.v1.AlertRecord.emergency_call")
+        .boxed(".cordboard.v1.AlertMeasurement.emergency_call")
+        .boxed(".cordboard.v1.ActiveAlert.emergency_call")
         // Only provisioned users have a SCIM record.
         .boxed(".cordboard.v1.Agent.scim")
         .boxed(".cordboard.v1.Group.scim")

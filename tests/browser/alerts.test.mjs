@@ -1,9 +1,10 @@
 // Tests how the browser converts alert thresholds, and the thresholds that it still evaluates itself.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { describeBreach } from '../../nodes/desk/pages/supervisor/alert-messages.ts';
 import { AlertTracker } from '../../nodes/desk/pages/supervisor/alert-tracker.ts';
 import { agentBreaches, queueBreaches, viewThresholds } from '../../nodes/desk/pages/supervisor/browser-thresholds.ts';
-import { breachesOf, thresholdsFromApi, thresholdsToApi } from '../../nodes/desk/pages/supervisor/thresholds.ts';
+import { ALL_METRICS, breachesOf, byUrgency, thresholdsFromApi, thresholdsToApi } from '../../nodes/desk/pages/supervisor/thresholds.ts';
 import { chosenQueues, linkFragment, parseSettings, settingsInLink } from '../../nodes/desk/pages/wallboard/wallboard-settings.ts';
 
 /** @import { Breach, Thresholds } from '../../nodes/desk/pages/supervisor/thresholds.ts' */
@@ -27,6 +28,22 @@ test('every number of seconds survives the conversion to minutes and back', () =
   }
   assert.deepEqual(thresholdsToApi({ waiting: [0, null], ready: [0, null] }), { waiting_calls: { warning: 1, critical: 0 }, ready_agents: { warning: 0, critical: 0 } });
   assert.deepEqual(described(breachesOf({ alerts: [{ metric: 'ALERT_METRIC_WRAP_UP_TIME', severity: 'ALERT_SEVERITY_CRITICAL', threshold: 90 }] })), ['wrapUp 2 1.5']);
+});
+
+test('an emergency call comes first, says where help is needed, and has no threshold to edit', () => {
+  const call = { call: 'c1', number: '911', location: '233 S Wacker Dr #40', callback_number: '+13125550199', dialled_at_ms: 1 };
+  const emergency = /** @type {const} */ ({ metric: 'ALERT_METRIC_EMERGENCY_CALL', severity: 'ALERT_SEVERITY_CRITICAL', threshold: 0 });
+  const breaches = breachesOf({ alerts: [
+    { metric: 'ALERT_METRIC_TALK_TIME', severity: 'ALERT_SEVERITY_CRITICAL', threshold: 3600 },
+    { ...emergency, emergency_call: call },
+    { ...emergency, emergency_call: { ...call, location: '', callback_number: '', dialled_at_ms: 2 } },
+  ] });
+  assert.deepEqual(breaches.sort(byUrgency).map(describeBreach), [
+    'emergency call to 911 · location unknown',
+    'emergency call to 911 · location: 233 S Wacker Dr #40 · callback number: +13125550199',
+    'in a call for over 60 min',
+  ]);
+  assert.ok(!ALL_METRICS.map(String).includes('emergency'));
 });
 
 test('queue alerts name the level that was reached', () => {

@@ -32,6 +32,8 @@ async function connectCarrier(page) {
   assert.equal(await field(page, 'Time zone').inputValue(), 'Europe/Berlin');
   await assertAccessible(page, 'setup-location');
   await continueTo(page, 'SIP trunk');
+  const centre = await stored(page, 'centres/main');
+  assert.deepEqual([centre['calls_out_deny'], centre['external_call_minutes_max']], [['premium'], 240]);
 
   await page.getByLabel(/^Registration/).check();
   await field(page, 'Host').fill('127.0.0.1');

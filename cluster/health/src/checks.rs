@@ -36,6 +36,8 @@ pub enum Check {
     Clock,
     /// A certificate stays valid for some time.
     Certificate,
+    /// A gateway has a trunk for emergency calls.
+    Emergency,
     /// A process can use a dependency.
     Dependency(DependencyKind),
 }
@@ -49,6 +51,7 @@ impl Check {
             Self::Process => "process",
             Self::Clock => "clock",
             Self::Certificate => "certificate",
+            Self::Emergency => "emergency",
             Self::Dependency(kind) => kind.declaration().label,
         }
     }

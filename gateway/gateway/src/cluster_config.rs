@@ -2,12 +2,7 @@
 //! workers read an immutable `ClusterConfigView`, which the `cluster_config_sync` task replaces
 //! atomically.
 
-use std::{
-    collections::{BTreeMap, HashSet},
-    net::IpAddr,
-    ops::Deref,
-    sync::Arc,
-};
+use std::{collections::BTreeMap, net::IpAddr, ops::Deref, sync::Arc};
 
 use arc_swap::ArcSwapOption;
 use imbl::HashMap;
@@ -36,6 +31,8 @@ pub(crate) struct ClusterConfigView {
     credentials: HashMap<String, sip::DigestHa1>,
     /// The tenant of each agent who has no SIP password, and can use only the browser phone.
     passwordless_agents: HashMap<String, u32>,
+    /// The name of the site of each agent who has their own.
+    agent_sites: HashMap<String, String>,
     /// The prompts of all tenants.
     pub(crate) prompts: PromptCatalog,
     settings: Arc<ClusterSettings>,
@@ -60,7 +57,12 @@ pub(crate) struct ClusterSettings {
     /// Allowed CIDR blocks, which override `egress_deny`. If any exist, all other addresses are
     /// denied.
     pub(crate) egress_allow: Vec<CidrBlock>,
-    emergency: HashSet<String>,
+    /// The emergency numbers, of which the first stands for `urn:service:sos`.
+    pub(crate) emergency: Vec<String>,
+    /// The sites of all tenants, by tenant and name.
+    sites: BTreeMap<(u32, String), v1::Site>,
+    /// The name of each tenant's default site.
+    default_sites: BTreeMap<u32, String>,
     /// Host names under which phones know the cluster.
     names: Vec<String>,
     pub(crate) countries: CountryDialPlans,
@@ -128,6 +130,7 @@ impl ClusterConfigView {
             numbers: DidTable::default(),
             credentials: HashMap::default(),
             passwordless_agents: HashMap::default(),
+            agent_sites: HashMap::default(),
             prompts: PromptCatalog::default(),
             settings: Arc::new(ClusterSettings::new(secret, v1::DirectoryView::default())),
         }
@@ -141,6 +144,13 @@ impl ClusterConfigView {
         for agent in &update.agents_gone {
             self.credentials.remove(agent);
             self.passwordless_agents.remove(agent);
+            self.agent_sites.remove(agent);
+        }
+        for agent in update.credentials.iter().chain(&update.passwordless_agents) {
+            match agent.site.is_empty() {
+                true => self.agent_sites.remove(&agent.agent),
+                false => self.agent_sites.insert(agent.agent.clone(), agent.site.clone()),
+            };
         }
         for agent in std::mem::take(&mut update.passwordless_agents) {
             self.passwordless_agents.insert(agent.agent, agent.shard);
@@ -180,11 +190,22 @@ impl ClusterConfigView {
         let is_foreign =
             dial.is_caller_chosen && self.numbers.is_foreign(&dial.caller, tenant, &self.countries);
         if is_foreign {
-            dial.caller = self.numbers.main_number(tenant, &self.countries).unwrap_or_default();
+            dial.caller = self.main_number(tenant).unwrap_or_default();
             dial.caller_name.clear();
             dial.hidden |= dial.caller.is_empty();
         }
         is_foreign
+    }
+
+    /// Returns the tenant's lowest DID in E.164 format, if it is a public number.
+    pub(crate) fn main_number(&self, tenant: u32) -> Option<String> {
+        self.numbers.main_number(tenant, &self.countries)
+    }
+
+    /// Returns the site at which an agent works.
+    pub(crate) fn site_of(&self, agent: &str, tenant: u32) -> Option<&v1::Site> {
+        let name = self.agent_sites.get(agent).or_else(|| self.default_sites.get(&tenant))?;
+        self.sites.get(&(tenant, name.clone()))
     }
 
     /// Returns the tenant of the agent whom a SIP user name or a browser phone's temporary user name
@@ -224,6 +245,9 @@ impl ClusterSettings {
             trunk.source_networks.iter().map(|block| (*block, Arc::clone(trunk)))
         });
         let tenants = update.shards.iter().map(|placement| placement.shard).collect();
+        let default_sites = update.shards.iter().map(|it| (it.shard, it.site.clone())).collect();
+        let sites = update.sites.into_iter().filter_map(|it| Some((it.shard, it.site?)));
+
         // Read the nodes' gRPC endpoints from the first shard as a fallback. Nodes that run an
         // older version list them there instead of in `update.endpoints`.
         let shard_endpoints = update
@@ -236,7 +260,9 @@ impl ClusterSettings {
             sources: CidrMap::new(sources),
             egress_deny: parse_blocks("egress_deny", &update.egress_deny),
             egress_allow: parse_blocks("egress_allow", &update.egress_allow),
-            emergency: update.emergency.into_iter().collect(),
+            emergency: update.emergency,
+            sites: sites.map(|(tenant, site)| ((tenant, site.name.clone()), site)).collect(),
+            default_sites,
             names: update.names,
             countries,
             languages,
@@ -263,8 +289,8 @@ impl ClusterSettings {
     /// Returns the host names that identify this cluster in a Refer-To header: the SIP realm, the
     /// configured host names and the trunks' domains.
     pub(crate) fn names(&self) -> Vec<String> {
-        let domains =
-            self.trunks.iter().map(|trunk| &trunk.domain).filter(|domain| !domain.is_empty());
+        let domains = self.trunks.iter().flat_map(|trunk| [&trunk.domain, &trunk.agent_domain]);
+        let domains = domains.filter(|domain| !domain.is_empty());
         std::iter::once(&self.realm).chain(&self.names).chain(domains).cloned().collect()
     }
 }
@@ -355,7 +381,16 @@ impl sip::DidAndAuthLookup for ClusterConfigView {
     }
 
     fn is_emergency(&self, number: &str) -> bool {
-        self.emergency.contains(number)
+        self.emergency.iter().any(|known| known == number)
+    }
+
+    fn default_emergency_number(&self) -> Option<String> {
+        self.emergency.first().cloned()
+    }
+
+    fn is_agent_domain(&self, source: IpAddr, host: &str) -> bool {
+        let domain = self.trunk_of(source).map(|trunk| &trunk.agent_domain);
+        domain.is_some_and(|domain| !domain.is_empty() && domain.eq_ignore_ascii_case(host))
     }
 
     fn credential(&self, agent: &str) -> Option<sip::DigestHa1> {
@@ -403,12 +438,14 @@ mod tests {
                     shard: 1,
                     ha1_md5: vec![1; 16],
                     ha1_sha256: vec![2; 32],
+                    ..Default::default()
                 },
                 v1::Credential {
                     agent: "broken".into(),
                     shard: 1,
                     ha1_md5: vec![1; 3],
                     ha1_sha256: vec![],
+                    ..Default::default()
                 },
             ],
             shards: vec![v1::TenantLocation {
@@ -463,6 +500,7 @@ mod tests {
             shard,
             ha1_md5: vec![1; 16],
             ha1_sha256: vec![2; 32],
+            ..Default::default()
         };
         let (secret, credentials) =
             (vec![7; 32], vec![credential("anna", 1), credential("zoe", 4)]);
@@ -526,6 +564,7 @@ mod tests {
             shard: 1,
             ha1_md5: vec![first; 16],
             ha1_sha256: vec![2; 32],
+            ..Default::default()
         }
     }
 

@@ -163,6 +163,12 @@ impl media::EgressFilter for EgressPolicy {
     }
 }
 
+/// Returns the socket address of a SIP URI whose host is an IP address.
+pub(crate) fn uri_address(uri: &str) -> Option<SocketAddr> {
+    let target = SipUriTarget::parse(uri).filter(|target| target.maddr.is_none())?;
+    Some(SocketAddr::new(strip_brackets(target.host).parse().ok()?, target.port))
+}
+
 /// Removes the brackets around an IPv6 address.
 fn strip_brackets(host: &str) -> &str {
     host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host)

@@ -82,6 +82,7 @@ mod tcp_transport;
 mod text_read_back;
 mod token_bucket;
 mod trunk_config;
+mod trunk_headers;
 mod trunks;
 mod udp_transport;
 mod voice_bot_result;

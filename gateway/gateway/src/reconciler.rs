@@ -9,6 +9,7 @@
 //! orders, and `command_replies.rs` handles the replies to commands.
 
 mod browser_handover;
+mod call_data;
 mod call_leg;
 mod call_refusals;
 mod call_returns;
@@ -17,7 +18,9 @@ mod command_replies;
 mod desired_leg_state;
 mod dtmf;
 mod early_media;
+mod emergency_calls;
 mod failover;
+mod hand_backs;
 mod inbound_sip_message;
 mod leg_end_reports;
 mod leg_trunks;
@@ -58,7 +61,9 @@ use self::{
     call_returns::CallReturns,
     campaign_legs::CampaignLegs,
     dtmf::DtmfBatch,
+    emergency_calls::EmergencyCalls,
     failover::FailoverQueue,
+    hand_backs::HandBack,
     inbound_sip_message::InboundSipMessage,
     leg_end_reports::LegEndReport,
     machine_detection_control::LegMachineDetection,
@@ -226,6 +231,9 @@ pub(crate) struct LegReconciler {
     /// Answering machine detection by leg.
     machine_detections: HashMap<MediaLegId, LegMachineDetection>,
     campaign_legs: CampaignLegs,
+    emergency_calls: EmergencyCalls,
+    /// The REFER requests to trunks that are in progress, by the caller's leg.
+    hand_backs: HashMap<MediaLegId, HandBack>,
     /// Time of the latest event in Unix milliseconds.
     now_ms: u64,
     /// SIP addresses of all gateways as `host:port`.
@@ -286,6 +294,8 @@ impl LegReconciler {
             recognitions: HashMap::new(),
             machine_detections: HashMap::new(),
             campaign_legs: CampaignLegs::default(),
+            emergency_calls: EmergencyCalls::default(),
+            hand_backs: HashMap::new(),
             now_ms: 0,
             gateways: Arc::default(),
             failover_queue: FailoverQueue::default(),
@@ -431,6 +441,8 @@ impl LegReconciler {
 
     /// Runs all timers that are due.
     pub(crate) fn handle_timeout(&mut self, now_ms: u64) {
+        self.now_ms = now_ms;
+        self.run_emergency_timers(now_ms);
         self.flush_dtmf_batches(now_ms);
         self.play_due_pause_tones(now_ms);
         while let Some(&(until_ms, key, generation)) = self.tombstones.front()
@@ -476,6 +488,7 @@ impl LegReconciler {
             tombstone,
             failover,
             self.unanswered.due_ms(),
+            self.emergency_calls.due_ms(),
             self.returns.due_ms(),
             self.browser_handovers.due_ms(),
             self.webrtc_deadlines.due_ms(),
@@ -540,6 +553,7 @@ impl LegReconciler {
         self.stop_recognition(key);
         self.machine_detections.remove(&key);
         self.pending_invites.remove(&key);
+        self.hand_backs.remove(&key);
         self.returns.take_yielded_flow(key);
         self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
@@ -556,6 +570,7 @@ impl LegReconciler {
                 self.release_held_leg();
             }
         }
+        self.forget_emergency_call(key.call);
     }
 
     fn set_phase(&mut self, key: MediaLegId, phase: CallLegPhase) {
@@ -610,6 +625,7 @@ impl LegReconciler {
         // `SHORT_LEG_MS` ago, so do not wait for them.
         let may_have_statistics =
             leg.answered && leg.answered_ms + media::SHORT_LEG_MS <= self.now_ms;
+        let is_handed_back = leg.is_handed_back;
         let known = leg.acceptance != LegAcceptanceStatus::Unknown;
         let moved_to = leg.redirect_contacts.take().map_or_else(Vec::new, |moved_to| *moved_to);
 
@@ -632,6 +648,7 @@ impl LegReconciler {
 
         // The cluster would reject a report about a leg that it does not know.
         if !known {
+            self.end_if_standalone(key, status);
             self.remove_leg(key);
             return;
         }
@@ -651,11 +668,13 @@ impl LegReconciler {
             not_dialled,
             q850_cause: q850_cause.map_or(0, u32::from),
             trunk_refusal: self.campaign_legs.trunk_refusal(key).into(),
+            is_handed_back,
         };
         self.queue_end_report(
             LegEndReport { tenant, generation, end },
             had_port && may_have_statistics,
         );
+        self.end_if_standalone(key, status);
     }
 
     fn submit(

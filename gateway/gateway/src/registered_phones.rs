@@ -97,6 +97,14 @@ impl DidAndAuthLookup for SipAccessLookup {
         self.view.is_emergency(number)
     }
 
+    fn default_emergency_number(&self) -> Option<String> {
+        self.view.default_emergency_number()
+    }
+
+    fn is_agent_domain(&self, source: IpAddr, host: &str) -> bool {
+        self.view.is_agent_domain(source, host)
+    }
+
     fn tenant_of_number(&self, number: &str) -> Option<u32> {
         self.view.tenant_of_number(number)
     }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use media::DtmfMode;
 use proto::v1;
-use sip::{ClientCredentials, Codec, SrtpPolicy, Transport};
+use sip::{CarrierAddressing, ClientCredentials, Codec, SrtpPolicy, Transport};
 
-use crate::{cidr::CidrBlock, dns::SipHost};
+use crate::{cidr::CidrBlock, dns::SipHost, trunk_headers::TrunkHeaders};
 
 /// Default priority of a trunk. Lower values are tried first.
 const PRIORITY_DEFAULT: u32 = 10;
@@ -59,6 +59,17 @@ pub(crate) struct TrunkConfig {
     pub(crate) codecs: Vec<Codec>,
     pub(crate) srtp: SrtpPolicy,
     pub(crate) dtmf_mode: DtmfMode,
+    /// How outbound calls name the caller. The host depends on the route.
+    pub(crate) addressing: CarrierAddressing,
+    /// The header that carries the account's user name, with that name.
+    pub(crate) account_header: Option<(String, String)>,
+    /// The From domain of the agents who call from the trunk's addresses, or empty.
+    pub(crate) agent_domain: String,
+    pub(crate) headers: TrunkHeaders,
+    /// True if a call that would leave by this trunk again is handed back with REFER or 302.
+    pub(crate) takes_calls_back: bool,
+    /// True if a REFER from a party on this trunk can return the call.
+    pub(crate) accept_refer: bool,
 }
 
 /// One of the carrier's SIP servers for outbound calls on a trunk, with its priority and weight.
@@ -78,10 +89,16 @@ pub(crate) struct TrunkRegistrationConfig {
 
 impl TrunkConfig {
     pub(crate) fn from_proto(from: &v1::Trunk, country: Option<&Arc<v1::Country>>) -> Self {
+        let from = &from.with_profile();
+        let user = from.login.as_ref().map(|login| &login.user);
+        let account = user.filter(|_| from.from_user() == v1::FromUser::Account);
+        let account_header = user.filter(|_| !from.account_header.is_empty());
+
         let mut codecs: Vec<_> = from.codecs.iter().filter_map(|name| parse_codec(name)).collect();
         if codecs.is_empty() {
             codecs = vec![Codec::Pcmu, Codec::Pcma];
         }
+
         Self {
             name: from.name.clone(),
             source_networks: from
@@ -117,6 +134,17 @@ impl TrunkConfig {
             codecs,
             srtp: srtp_mode(from.srtp()),
             dtmf_mode: dtmf_mode(from.dtmf_mode()),
+            addressing: CarrierAddressing {
+                host: String::new(),
+                account: account.cloned().unwrap_or_default(),
+                has_preferred_identity: from.preferred_identity,
+                has_user_phone: from.user_phone,
+            },
+            account_header: account_header.map(|user| (from.account_header.clone(), user.clone())),
+            agent_domain: from.agent_domain.clone(),
+            headers: TrunkHeaders::from_proto(from),
+            takes_calls_back: from.transfer() == v1::TrunkTransfer::Refer,
+            accept_refer: from.accept_refer,
         }
     }
 
@@ -152,27 +180,25 @@ impl TrunkConfig {
     }
 
     /// Formats a number as the carrier expects it.
-    fn format_number(&self, number: &str) -> String {
-        let dial_plan = self.country.as_ref().filter(|_| {
-            matches!(
-                self.number_format,
-                v1::TrunkNumberFormat::International | v1::TrunkNumberFormat::National
-            )
-        });
-        let formatted = dial_plan.and_then(|country| {
-            Some(country.format_number(&country.to_e164(number)?, self.number_format))
-        });
-        formatted.unwrap_or_else(|| number.to_owned())
+    pub(crate) fn format_number(&self, number: &str) -> String {
+        use v1::TrunkNumberFormat::{International, InternationalDigits, National};
+        let format = self.number_format;
+        let dial_plan = self.country.as_ref();
+        let formatted = dial_plan
+            .filter(|_| matches!(format, International | InternationalDigits | National))
+            .and_then(|country| Some(country.format_number(&country.to_e164(number)?, format)));
+        let digits = number.strip_prefix('+').filter(|_| format == InternationalDigits);
+        formatted.unwrap_or_else(|| digits.unwrap_or(number).to_owned())
     }
 
-    /// Returns the SIP URI of a number at a host (RFC 3261 section 19.1).
+    /// Returns the SIP URI of a formatted number at a host (RFC 3261 section 19.1).
     pub(crate) fn uri(&self, number: &str, name: &SipHost) -> String {
         let transport = match name.transport {
             Transport::Udp => String::new(),
             other => format!(";transport={}", other.uri_name()),
         };
         let host = if self.domain.is_empty() { name.host_port() } else { self.domain.clone() };
-        format!("sip:{}@{host}{transport}", escape_user(&self.format_number(number)))
+        format!("sip:{}@{host}{transport}", escape_user(number))
     }
 }
 

@@ -23,7 +23,8 @@ use std::{
 };
 
 use sip::{
-    DialogPeer, DidAndAuthLookup as _, OutboundRegistrationParams, Transport, TransportFlow,
+    DialogPeer, DidAndAuthLookup as _, OutboundRegistrationParams, RegistrarDetails, Transport,
+    TransportFlow,
 };
 
 use crate::{
@@ -37,7 +38,7 @@ use trunk_call_limits::TrunkCallLimiter;
 use trunk_health::TrunkAddressHealth;
 use trunk_registrations::TrunkRegistrations;
 
-pub(crate) use outbound_route::OutboundRoute;
+pub(crate) use outbound_route::{OutboundCall, OutboundRoute};
 pub(crate) use route_retry::{
     is_called_party_cause, is_definite_rejection, is_rejection, should_retry,
 };
@@ -180,7 +181,7 @@ impl TrunkTable {
             order_by_priority_and_weight(trunks, &mut rng, |trunk| (trunk.priority, trunk.weight))
         };
         let mut trunks = in_order(true);
-        if self.view.as_ref().is_some_and(|view| view.is_emergency(number)) {
+        if self.is_emergency(number) {
             trunks.extend(in_order(false));
         }
 
@@ -199,6 +200,8 @@ impl TrunkTable {
         number: &str,
         rng: &mut SplitMix64,
     ) -> Vec<OutboundRoute> {
+        let number =
+            if self.is_emergency(number) { number.to_owned() } else { trunk.format_number(number) };
         let mut routes: Vec<OutboundRoute> = Vec::new();
         for host in
             order_by_priority_and_weight(&trunk.hosts, rng, |host| (host.priority, host.weight))
@@ -209,12 +212,31 @@ impl TrunkTable {
             }) {
                 let destination = flow(&host.name, resolved);
                 if routes.iter().all(|route| route.destination != destination) {
-                    let target = trunk.uri(number, &host.name);
-                    routes.push(OutboundRoute { trunk: Arc::clone(trunk), target, destination });
+                    routes.push(OutboundRoute {
+                        trunk: Arc::clone(trunk),
+                        target: trunk.uri(&number, &host.name),
+                        host: SipHost { port: 0, ..host.name.clone() }.host_port(),
+                        destination,
+                        service_route: Vec::new(),
+                        omits_location: false,
+                    });
                 }
             }
         }
+
+        // The other servers may know nothing of the registration, so they are only a last resort.
+        if let Some(registration) = self.registrations.of(&trunk.name).filter(|it| it.registered)
+            && let Some(at) =
+                routes.iter().position(|route| Some(route.destination) == registration.registrar)
+        {
+            routes[at].service_route.clone_from(&registration.details.service_route);
+            routes[..=at].rotate_right(1);
+        }
         routes
+    }
+
+    fn is_emergency(&self, number: &str) -> bool {
+        self.view.as_ref().is_some_and(|view| view.is_emergency(number))
     }
 
     /// Returns the trunk that a source address belongs to.
@@ -222,10 +244,10 @@ impl TrunkTable {
         self.view.as_ref()?.trunk_of(source).map(Arc::clone)
     }
 
-    /// Returns the first trunk that sends its outbound calls to the address of `destination`.
-    pub(crate) fn trunk_with_host(&self, destination: TransportFlow) -> Option<Arc<TrunkConfig>> {
+    /// Returns the first trunk that sends its outbound calls to `destination`.
+    pub(crate) fn trunk_with_host(&self, destination: SocketAddr) -> Option<Arc<TrunkConfig>> {
         let has_host = |trunk: &&Arc<TrunkConfig>| {
-            self.trunk_flows(trunk).any(|host| host.remote == destination.remote)
+            self.trunk_flows(trunk).any(|host| host.remote == destination)
         };
         self.trunks.iter().find(has_host).cloned()
     }
@@ -334,6 +356,11 @@ impl TrunkTable {
         }
     }
 
+    /// Records what the latest response to a REGISTER request says besides its status.
+    pub(crate) fn set_registrar_details(&mut self, id: u64, details: RegistrarDetails) {
+        self.registrations.set_details(id, details);
+    }
+
     /// Returns the trunk OPTIONS and REGISTER requests that must be sent now.
     pub(crate) fn poll_requests(&mut self, now_ms: u64) -> Vec<TrunkMaintenanceRequest> {
         let mut requests: Vec<TrunkMaintenanceRequest> = self
@@ -415,7 +442,7 @@ impl TrunkTable {
                 up,
                 down: flows.len() - up,
                 calls: self.calls(&trunk.name),
-                registered: self.registrations.is_registered(&trunk.name),
+                registered: self.registrations.of(&trunk.name).map(|it| it.registered),
             }
         };
         self.trunks.iter().map(status).collect()

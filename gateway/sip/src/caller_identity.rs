@@ -12,6 +12,8 @@ use crate::uri::{Uri, sanitize};
 
 /// Host of an anonymous From header (RFC 3323 4.1.1.3).
 const ANONYMOUS_HOST: &str = "anonymous.invalid";
+/// Marks the user part of a SIP URI as a phone number (RFC 3261 19.1.1).
+const USER_PHONE: &[u8] = b";user=phone";
 
 /// The values that carriers put in the user part of the caller's URI when the caller ID is
 /// withheld. The number 266696687 spells `anonymous` on a phone keypad.
@@ -83,21 +85,36 @@ fn asserted_identity(request: &Request, limits: &SipLimits) -> Option<(String, U
 
 /// Returns the From value of an outgoing INVITE, without its tag.
 pub(crate) fn from_header(invite: &InviteParams, host_port: &str) -> Vec<u8> {
-    if invite.identity.withheld || invite.caller.is_empty() {
-        return b"\"Anonymous\" <sip:anonymous@anonymous.invalid>".to_vec();
+    let is_anonymous = invite.identity.withheld || invite.caller.is_empty();
+    match (invite.carrier.account.as_str(), is_anonymous) {
+        ("", true) => b"\"Anonymous\" <sip:anonymous@anonymous.invalid>".to_vec(),
+        ("", false) => caller_name_addr(invite, host_port),
+        (account, _) => {
+            let mut uri = Vec::with_capacity(64);
+            write_uri(&mut uri, account, host_of(invite, host_port));
+            name_addr(if is_anonymous { "Anonymous" } else { &invite.caller_name }, &uri)
+        }
     }
-    caller_name_addr(invite, host_port)
 }
 
 /// Formats the calling party as a name-addr.
 fn caller_name_addr(invite: &InviteParams, host_port: &str) -> Vec<u8> {
+    let mut uri = Vec::with_capacity(64);
+    write_uri(&mut uri, &invite.caller, host_of(invite, host_port));
+    if invite.carrier.has_user_phone && is_number(&invite.caller) {
+        uri.extend_from_slice(USER_PHONE);
+    }
+    name_addr(&invite.caller_name, &uri)
+}
+
+fn name_addr(name: &str, uri: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(160);
-    if !invite.caller_name.is_empty() {
-        message_writer::quoted(&mut out, &invite.caller_name);
+    if !name.is_empty() {
+        message_writer::quoted(&mut out, name);
         out.push(b' ');
     }
     out.push(b'<');
-    write_uri(&mut out, &invite.caller, host_of(invite, host_port));
+    out.extend_from_slice(uri);
     out.push(b'>');
     out
 }
@@ -109,10 +126,11 @@ fn write_uri(out: &mut Vec<u8>, user: &str, host: &str) {
     out.extend_from_slice(host.as_bytes());
 }
 
-/// Returns the host to use in an outgoing INVITE's identity headers. It is the INVITE's configured
-/// `domain` if that is a valid host, and otherwise the gateway's own address, `host_port`.
+/// Returns the host to use in an outgoing INVITE's identity headers: its `domain`, the carrier's
+/// host, or the gateway's own address, `host_port`.
 fn host_of<'a>(invite: &'a InviteParams, host_port: &'a str) -> &'a str {
-    if is_host(&invite.domain) { &invite.domain } else { host_port }
+    let hosts = [&invite.domain, &invite.carrier.host];
+    hosts.into_iter().find(|host| is_host(host)).map_or(host_port, String::as_str)
 }
 
 fn is_host(text: &str) -> bool {
@@ -125,11 +143,15 @@ fn is_host(text: &str) -> bool {
 pub(crate) fn request_uri(invite: &InviteParams, target: &Uri) -> Vec<u8> {
     let number = !target.user.is_empty()
         && target.user.iter().all(|b| b.is_ascii_digit() || b"+*#".contains(b));
-    if !number || !is_host(&invite.domain) {
-        return target.text.to_vec();
-    }
     let mut out = Vec::with_capacity(96);
-    write_uri(&mut out, &String::from_utf8_lossy(&target.user), &invite.domain);
+    if number && is_host(&invite.domain) {
+        write_uri(&mut out, &String::from_utf8_lossy(&target.user), &invite.domain);
+    } else {
+        out.extend_from_slice(&target.text);
+    }
+    if number && invite.carrier.has_user_phone {
+        out.extend_from_slice(USER_PHONE);
+    }
     out
 }
 
@@ -143,6 +165,12 @@ pub(crate) fn write_headers(
 ) {
     if invite.identity.asserted && !invite.caller.is_empty() {
         message_writer::line(out, "P-Asserted-Identity", &caller_name_addr(invite, host_port));
+    }
+    if invite.carrier.has_preferred_identity && !invite.caller.is_empty() {
+        message_writer::line(out, "P-Preferred-Identity", &caller_name_addr(invite, host_port));
+    }
+    if invite.is_emergency {
+        message_writer::field(out, "Priority", "emergency");
     }
     if invite.identity.withheld {
         message_writer::field(out, "Privacy", "id");

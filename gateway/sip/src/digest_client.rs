@@ -158,6 +158,13 @@ pub(crate) fn copy_credentials(out: &mut Vec<u8>, request: &[u8]) {
     }
 }
 
+/// Returns the realms for which a response asks for credentials.
+pub(crate) fn challenged_realms(fields: &HeaderFields) -> Vec<String> {
+    let headers = [SipHeaderName::WwwAuthenticate, SipHeaderName::ProxyAuthenticate];
+    let lines = headers.into_iter().flat_map(|name| fields.lines(name)).take(CHALLENGES_MAX);
+    lines.filter_map(|line| Some(DigestChallenge::parse(&line, false)?.realm)).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -116,9 +116,14 @@ pub(crate) fn quoted(out: &mut Vec<u8>, text: &str) {
 /// Writes the user part of a SIP URI, percent-encoding the bytes that RFC 3261 25.1 does not allow
 /// there.
 pub(crate) fn user(out: &mut Vec<u8>, text: &str) {
+    escaped(out, text, b"-_.!~*'()&=+$,;?/");
+}
+
+/// Writes a text with percent escapes for all bytes except letters, digits and `marks`.
+pub(crate) fn escaped(out: &mut Vec<u8>, text: &str, marks: &[u8]) {
     const HEX: &[u8; 16] = b"0123456789ABCDEF";
     for &b in text.as_bytes() {
-        if b.is_ascii_alphanumeric() || b"-_.!~*'()&=+$,;?/".contains(&b) {
+        if b.is_ascii_alphanumeric() || marks.contains(&b) {
             out.push(b);
         } else {
             out.extend_from_slice(&[b'%', HEX[usize::from(b >> 4)], HEX[usize::from(b & 15)]]);
@@ -154,6 +159,7 @@ pub(crate) fn reason_phrase(status: u16) -> &'static str {
         183 => "Session Progress",
         200 => "OK",
         202 => "Accepted",
+        302 => "Moved Temporarily",
         400 => "Bad Request",
         401 => "Unauthorized",
         403 => "Forbidden",

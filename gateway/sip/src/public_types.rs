@@ -10,8 +10,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use crate::digest_auth;
 
-pub use endpoint_effects::{EndpointEffect, LegEndCause};
-pub use invite_params::{CallerIdOptions, ClientCredentials, DiversionReason, InviteParams};
+pub use endpoint_effects::{EndpointEffect, LegEndCause, ReferProgress};
+pub use invite_params::{
+    CallerIdOptions, CarrierAddressing, ClientCredentials, DiversionReason, InviteParams,
+};
 pub(crate) use media_types::SrtpKey;
 pub use media_types::{
     Codec, IceCredentials, LocalMedia, MediaDirection, OpusPolicy, RemoteMedia, SrtpPolicy,
@@ -185,6 +187,14 @@ pub trait DidAndAuthLookup {
     fn is_emergency(&self, _number: &str) -> bool {
         false
     }
+    /// Returns the number that `urn:service:sos` (RFC 5031) stands for.
+    fn default_emergency_number(&self) -> Option<String> {
+        None
+    }
+    /// Returns whether a From header with this host marks an agent's call from a trunk's address.
+    fn is_agent_domain(&self, _source: IpAddr, _host: &str) -> bool {
+        false
+    }
     /// Returns an agent's digest hashes.
     fn credential(&self, agent: &str) -> Option<DigestHa1>;
     /// Returns the temporary login with this user name, if there is one.
@@ -270,6 +280,15 @@ pub struct OutboundRegistrationParams {
     pub expires_seconds: u32,
     /// Credentials for the registrar's digest challenges.
     pub login: Option<ClientCredentials>,
+}
+
+/// What a registrar's latest response says besides its status.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RegistrarDetails {
+    /// The route that the account's calls must take (RFC 3608).
+    pub service_route: Vec<String>,
+    /// The realm of a challenge that was not answered, because the credentials are for another one.
+    pub other_realm: Option<String>,
 }
 
 /// Error for a leg that has ended or is held by another gateway.

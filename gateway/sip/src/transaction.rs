@@ -155,6 +155,8 @@ pub(crate) enum OutgoingRequestPurpose {
     LivenessProbe,
     /// An INFO that carries a DTMF digit.
     DtmfInfo,
+    /// A REFER that hands the call back to its trunk.
+    Refer,
 }
 
 /// The transaction of an outgoing request.

@@ -146,6 +146,12 @@ impl Uri {
         matches!(self.scheme, UriScheme::Sip | UriScheme::Sips)
     }
 
+    /// Returns whether this is the emergency service's URN or one below it (RFC 5031).
+    pub(crate) fn is_sos(&self) -> bool {
+        let service = self.text.split(|&b| b == b'.').next().unwrap_or_default();
+        service.eq_ignore_ascii_case(b"urn:service:sos")
+    }
+
     /// Returns the socket address if the host is an IP address.
     pub(crate) fn socket_addr(&self) -> Option<SocketAddr> {
         self.ip.map(|ip| SocketAddr::new(ip, self.port.unwrap_or(5060)))

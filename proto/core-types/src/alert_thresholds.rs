@@ -7,11 +7,12 @@ impl AlertMetric {
     pub const OF_QUEUE: [Self; 4] =
         [Self::WaitingCalls, Self::LongestWait, Self::ServiceLevel, Self::ReadyAgents];
     /// The metrics of an agent.
-    pub const OF_AGENT: [Self; 3] = [Self::TalkTime, Self::WrapUpTime, Self::NotReadyTime];
+    pub const OF_AGENT: [Self; 4] =
+        [Self::TalkTime, Self::WrapUpTime, Self::NotReadyTime, Self::EmergencyCall];
 
-    /// Returns all metrics, those of queues first.
+    /// Returns all metrics that have a threshold, those of queues first.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::OF_QUEUE.into_iter().chain(Self::OF_AGENT)
+        Self::OF_QUEUE.into_iter().chain(Self::OF_AGENT).filter(|it| *it != Self::EmergencyCall)
     }
 
     /// Returns whether the metric describes an agent instead of a queue.
@@ -30,7 +31,7 @@ impl AlertMetric {
     #[must_use]
     pub const fn setting_name(self) -> &'static str {
         match self {
-            Self::Unspecified => "",
+            Self::Unspecified | Self::EmergencyCall => "",
             Self::WaitingCalls => "waiting_calls",
             Self::LongestWait => "longest_wait_seconds",
             Self::ServiceLevel => "service_level_percent",
@@ -54,7 +55,7 @@ impl AlertMetric {
             Self::LongestWait => (60, 180),
             Self::ServiceLevel => (80, 60),
             // In a busy centre, it is normal that no agent is ready.
-            Self::ReadyAgents | Self::Unspecified => (0, 0),
+            Self::ReadyAgents | Self::Unspecified | Self::EmergencyCall => (0, 0),
             Self::TalkTime => (1_800, 3_600),
             Self::WrapUpTime => (300, 600),
             Self::NotReadyTime => (3_600, 7_200),
@@ -90,7 +91,7 @@ impl AlertSettings {
     #[must_use]
     pub const fn threshold_of(&self, metric: AlertMetric) -> Option<AlertThreshold> {
         match metric {
-            AlertMetric::Unspecified => None,
+            AlertMetric::Unspecified | AlertMetric::EmergencyCall => None,
             AlertMetric::WaitingCalls => self.waiting_calls,
             AlertMetric::LongestWait => self.longest_wait_seconds,
             AlertMetric::ServiceLevel => self.service_level_percent,

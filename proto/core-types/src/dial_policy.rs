@@ -1,5 +1,5 @@
-//! Decides which numbers callbacks and campaigns may dial. Callers and imported lists supply these
-//! numbers, so premium-rate numbers are blocked to prevent toll fraud.
+//! Decides which numbers callbacks, campaigns and agents may dial. Callers, imported lists and
+//! stolen passwords supply these numbers, so premium-rate numbers are blocked to prevent toll fraud.
 
 use std::sync::{LazyLock, OnceLock};
 
@@ -25,6 +25,16 @@ const NATIONAL_DIGITS_MIN: usize = 6;
 /// Many carriers send E.164 numbers without the plus sign, so a number with at least this many
 /// digits is also checked as an international number.
 const INTERNATIONAL_DIGITS_MIN: usize = 11;
+
+/// The entry of `calls_out_deny` for premium-rate and satellite numbers.
+pub const DENY_PREMIUM: &str = "premium";
+/// The entry of `calls_out_deny` for [`CARIBBEAN_AREA_CODES`].
+pub const DENY_CARIBBEAN: &str = "caribbean";
+/// The area codes of +1 that belong to neither the United States with its territories nor Canada.
+const CARIBBEAN_AREA_CODES: [&str; 21] = [
+    "242", "246", "264", "268", "284", "345", "441", "473", "649", "658", "664", "721", "758",
+    "767", "784", "809", "829", "849", "868", "869", "876",
+];
 
 /// One country's row in the numbering plan table.
 struct NumberingPlan {
@@ -88,6 +98,55 @@ pub fn e164_form(centre: &Centre, number: &str) -> Option<String> {
     }
     let home_plan = PLANS.iter().find(|plan| plan.country == centre.country);
     to_e164(&dialled, home_plan).filter(|e164| e164.len() <= 1 + E164_DIGITS_MAX)
+}
+
+/// Returns true if the tenant's `calls_out_deny` covers a phone number, or the number in a SIP URI.
+#[must_use]
+pub fn is_denied(centre: &Centre, address: &str) -> bool {
+    if centre.calls_out_deny.is_empty() {
+        return false;
+    }
+    let user = address.split_once(':').map_or(address, |(_, rest)| rest);
+    let user = percent_decoded(user.split(['@', ';']).next().unwrap_or_default());
+    let dialled: String = user.chars().filter(|c| c.is_ascii_digit() || *c == '+').collect();
+
+    // A carrier may read digits without a plus sign as a national or an international number.
+    let home_plan = PLANS.iter().find(|plan| plan.country == centre.country);
+    let national = to_e164(&dialled, home_plan).filter(|_| dialled.len() >= NATIONAL_DIGITS_MIN);
+    let international = Some(format!("+{}", dialled.trim_start_matches('+')))
+        .filter(|_| dialled.len() >= INTERNATIONAL_DIGITS_MIN && !dialled.starts_with('0'));
+    let mut forms = [national, international, Some(dialled)].into_iter().flatten();
+    forms.any(|form| centre.calls_out_deny.iter().any(|entry| denies(entry, &form)))
+}
+
+fn denies(entry: &str, number: &str) -> bool {
+    let international = number.strip_prefix('+');
+    match entry {
+        // An overlong number has a carrier selection prefix, behind which any number may hide.
+        DENY_PREMIUM => international.map_or_else(
+            || {
+                number.len() > 7
+                    && DEFAULT_PREMIUM_PREFIXES[..2].iter().any(|it| number.starts_with(it))
+            },
+            |digits| is_premium(digits) || digits.len() > E164_DIGITS_MAX,
+        ),
+        DENY_CARIBBEAN => number.strip_prefix("+1").is_some_and(|national| {
+            CARIBBEAN_AREA_CODES.iter().any(|code| national.starts_with(code))
+        }),
+        prefix => number.starts_with(prefix),
+    }
+}
+
+/// Decodes the escapes in the user part of a SIP URI, as its receiver does.
+fn percent_decoded(user: &str) -> String {
+    let mut parts = user.split('%');
+    let mut decoded = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let byte = part.get(..2).and_then(|hex| u8::from_str_radix(hex, 16).ok());
+        decoded.extend(byte.map(char::from));
+        decoded.push_str(part.get(2..).filter(|_| byte.is_some()).unwrap_or(part));
+    }
+    decoded
 }
 
 /// Returns the reason why a callback may not dial `number`, or `None` if it may. `e164` is its
@@ -226,6 +285,30 @@ mod tests {
         let listed = centre("DE", &["national"], &["+8816"]);
         assert_eq!(rejection_reason(&listed, "008816123456789", None), None);
         assert!(rejection_reason(&listed, "+8821234567890", None).is_some());
+    }
+
+    #[test]
+    fn deny_list_covers_every_spelling() {
+        let calls_out_deny = [DENY_PREMIUM, DENY_CARIBBEAN, "+53"].map(String::from).into();
+        let centre = Centre { country: "US".into(), calls_out_deny, ..Centre::default() };
+        for denied in [
+            "+19005550101",
+            "19005550101",
+            "9005550101",
+            "(876) 555-0101",
+            "+18765550101",
+            "0118816123456789",
+            "011 53 7 5550101",
+            "+5375550101",
+            "101028819005550101",
+            "sip:+19005550101@192.0.2.1",
+            "sip:%2B1%39005550101;phone-context=x@192.0.2.1",
+        ] {
+            assert!(is_denied(&centre, denied), "{denied}");
+        }
+        for allowed in ["+13125550142", "3125550142", "7875550101", "900", "sip:desk@192.0.2.1"] {
+            assert!(!is_denied(&centre, allowed), "{allowed}");
+        }
     }
 
     #[test]

@@ -167,6 +167,9 @@ impl Country {
     /// Formats an E.164 number in national or international form.
     #[must_use]
     pub fn format_number(&self, e164: &str, form: TrunkNumberFormat) -> String {
+        if form == TrunkNumberFormat::InternationalDigits {
+            return e164.trim_start_matches('+').to_owned();
+        }
         let Some(international) =
             e164.strip_prefix('+').filter(|_| form == TrunkNumberFormat::National)
         else {

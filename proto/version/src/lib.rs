@@ -325,6 +325,12 @@ features! {
     CallbackFailover = 16,
     /// Gateways encrypt the SRTP keys in the SIP messages that they relay to each other.
     WrappedSrtpKeys = 16,
+    /// An emergency call has a site and no ring timeout, raises an alert, and can be called back.
+    EmergencyCalls = 16,
+    /// SIP headers become call variables and back, and a trunk can take a call back or return one.
+    TrunkCallData = 16,
+    /// A call counts against the agent who placed it until it ends, also after a transfer.
+    PlacedCallLimits = 16,
 }
 
 impl Feature {

@@ -116,6 +116,8 @@ pub struct TestPhoneCall {
     pub notifications: Vec<String>,
     /// The bodies of the INFO requests received.
     pub infos: Vec<String>,
+    /// The Refer-To headers of the REFER requests received.
+    pub referrals: Vec<String>,
     /// Number of this phone's SIP INFO requests in this call that received 200 OK.
     pub acknowledged_infos: u32,
     /// The raw SIP message of the last final response that this phone received in the call. For an
@@ -130,6 +132,14 @@ pub struct TestPhoneCall {
 }
 
 impl TestPhoneCall {
+    /// Returns the first value of a header in `text`.
+    #[must_use]
+    pub fn header(&self, name: &str) -> Option<&str> {
+        let head = self.text.lines().take_while(|line| !line.is_empty());
+        let mut fields = head.filter_map(|line| line.split_once(':'));
+        fields.find(|(field, _)| field.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
+    }
+
     /// Returns the status of the latest final response to this method.
     #[must_use]
     pub fn response_to(&self, method: &str) -> Option<u16> {
@@ -263,6 +273,36 @@ impl SipTestPhone {
     pub fn refer(&self, id: &str, to: &str) {
         let count = format!("Refer-To: <{to}>\r\n");
         self.with_agent(|agent| agent.send_request_with(id, "REFER", &count, "", ""));
+    }
+
+    /// Places a call whose From header has this URI, and returns the Call-ID.
+    #[must_use]
+    pub fn call_from(&self, gateway: SocketAddr, number: &str, uri: &str) -> String {
+        let mut id = String::new();
+        self.with_agent(|agent| id = agent.call_from(gateway, number, uri));
+        id
+    }
+
+    /// Reports the status of the call that a REFER has asked for.
+    pub fn notify_refer(&self, id: &str, status: u16) {
+        let headers = "Event: refer\r\nSubscription-State: terminated;reason=noresource\r\n";
+        let body = format!("SIP/2.0 {status} So\r\n");
+        self.with_agent(|it| it.send_request_with(id, "NOTIFY", headers, &body, "message/sipfrag"));
+    }
+
+    /// Sets the status code for responses to REFER, which is 202 by default.
+    pub fn set_refer_status(&self, status: u16) {
+        self.agent().refer_status = status;
+    }
+
+    /// Rejects each new INVITE with 403 unless its text passes this check, as a strict carrier does.
+    pub fn accept_only(&self, is_acceptable: fn(&str) -> bool) {
+        self.agent().is_acceptable = is_acceptable;
+    }
+
+    /// Adds header lines to the responses that accept a registration.
+    pub fn set_registration_headers(&self, lines: &str) {
+        lines.clone_into(&mut self.agent().registration_headers);
     }
 
     /// Registers as this user and stores the password for later digest challenges. Fails if the

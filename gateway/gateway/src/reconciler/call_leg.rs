@@ -85,6 +85,8 @@ pub(super) struct CallLeg {
     pub(super) reached: bool,
     /// True if the caller cancelled the call because it was answered outside this cluster.
     pub(super) completed_elsewhere: bool,
+    /// True if the leg was not dialled, because the caller's trunk has taken the call back.
+    pub(super) is_handed_back: bool,
     pub(super) desired: Option<DesiredLegState>,
     /// The audio sources that were last set in the media plane.
     pub(super) audio_sources: Arc<AudioSources>,
@@ -131,6 +133,7 @@ impl CallLeg {
             unreachable: false,
             reached: false,
             completed_elsewhere: false,
+            is_handed_back: false,
             desired: None,
             audio_sources: Arc::default(),
             port: None,

@@ -10,11 +10,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use media::MediaLegId;
 use proto::v1::{self, EndCause, TrunkRefusal};
-use sip::{DidAndAuthLookup as _, InviteParams, TimestampMs};
+use sip::{DidAndAuthLookup as _, TimestampMs};
 
 use super::{
     LegReconciler,
-    outbound_calls::{DialPolicy, dial_invite, is_uri, route_seed},
+    outbound_calls::{DialPolicy, is_uri, route_seed},
 };
 use crate::{
     observability::metrics::NotDialledReason,
@@ -205,12 +205,12 @@ impl LegReconciler {
             return Err(NotDialledReason::Gateway);
         }
         let media = self.open_rtp_port(key).ok_or(NotDialledReason::Gateway)?;
-        if let Some(leg) = self.legs.get_mut(&key) {
-            leg.early_media_listener = dial.heard_by;
-        }
-        let retry_deadline = Some(TimestampMs(dial_by_ms));
-        let invite = InviteParams { retry_deadline, ..dial_invite(dial, media) };
-        let call = (invite, DialPolicy::Campaign { dial_by_ms });
+        let leg = self.legs.get_mut(&key).ok_or(NotDialledReason::Gateway)?;
+        leg.early_media_listener = dial.heard_by;
+        let tenant = leg.tenant;
+        let mut call = self.outbound_call(tenant, dial, media);
+        call.invite.retry_deadline = Some(TimestampMs(dial_by_ms));
+        let call = (call, DialPolicy::Campaign { dial_by_ms });
         let is_sent = self.try_next_route(now_ms, key, call, routes.into());
         is_sent.then_some(()).ok_or(NotDialledReason::TrunkLimit)
     }

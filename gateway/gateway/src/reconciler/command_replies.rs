@@ -69,6 +69,13 @@ impl LegReconciler {
         };
 
         let invite = self.pending_invites.remove(&key);
+        if self.emergency_calls.is_standalone(key.call) {
+            if matches!(reply, CommandOutcome::Rejected(_)) {
+                self.on_standalone_offer_rejected(key.call);
+            }
+            return;
+        }
+
         let epoch = self.sync_epoch(tenant);
         let Some(leg) = self.legs.get_mut(&key) else { return };
 
@@ -109,6 +116,9 @@ impl LegReconciler {
             // Record the refusal here, because the cluster keeps no call for it.
             CommandOutcome::Rejected(code) => {
                 leg.acceptance = LegAcceptanceStatus::Unknown;
+                if self.dial_standalone(now_ms, key.call) {
+                    return;
+                }
                 self.config.metrics.calls_refused.inc();
                 if let Some((flow, invite)) = invite {
                     let reason = RefusalReason::of_rejection(*code);
@@ -172,7 +182,8 @@ impl LegReconciler {
     ) {
         let is_active =
             self.legs.get(&key).is_some_and(|leg| leg.generation == generation && leg.is_active());
-        if is_active && matches!(reply, CommandOutcome::Rejected(_)) {
+        let is_standalone = self.emergency_calls.is_standalone(key.call);
+        if is_active && !is_standalone && matches!(reply, CommandOutcome::Rejected(_)) {
             self.end_leg(now_ms, key, v1::EndCause::Ordered, 480, "Too late");
         }
     }

@@ -65,6 +65,10 @@ impl LegReconciler {
 
     fn apply_order(&mut self, now_ms: u64, tenant: u32, order: Order) {
         let key = MediaLegId { call: order.call, leg: order.leg };
+        if self.overrules_order(now_ms, tenant, &order) {
+            return;
+        }
+
         // A failover is queued, so that adopting many legs does not delay other calls.
         if self.is_failover_order(&order) {
             return self.queue_failover(tenant, order);

@@ -167,7 +167,7 @@ impl LegReconciler {
                 PendingInvite::Ring(ring) => self.ring_invite(ring, placeholder_media),
                 PendingInvite::Dial(mut dial) => {
                     self.view.replace_foreign_caller_id(&mut dial, tenant);
-                    self.first_route_invite(now_ms, key, &dial, placeholder_media)
+                    self.first_route_invite(now_ms, key, tenant, &dial, placeholder_media)
                 }
             };
             let reason = match self.is_completed_elsewhere(key) {
@@ -359,6 +359,11 @@ impl LegReconciler {
     /// desired state for it. The cluster's reply shows whether another gateway has taken the leg
     /// over.
     pub(super) fn report_lost(&mut self, key: MediaLegId) {
+        if self.dial_standalone(self.now_ms, key.call)
+            || self.emergency_calls.is_standalone(key.call)
+        {
+            return;
+        }
         let Some(leg) = self.legs.get(&key).filter(|leg| leg.is_active()) else { return };
         let (tenant, owner_epoch, generation) = (leg.tenant, leg.owner_epoch, leg.generation);
         let end = v1::EndLeg {

@@ -11,6 +11,8 @@ pub(super) struct InboundSipMessage {
     pub(super) flow: TransportFlow,
     /// The raw message if it is an INVITE.
     pub(super) invite: Option<Bytes>,
+    /// The raw message if it is a REFER.
+    pub(super) refer: Option<Bytes>,
     /// The status code if the message is a response.
     pub(super) status: Option<u16>,
     /// The Retry-After value of a 503 response in seconds, or 0 if absent.
@@ -25,11 +27,14 @@ pub(super) struct InboundSipMessage {
 
 impl InboundSipMessage {
     pub(super) fn new(flow: TransportFlow, head: &MessageHead<'_>) -> Self {
-        let is_invite = matches!(head.start, StartLine::Request { method: b"INVITE", .. });
-        let invite = is_invite.then(|| Bytes::copy_from_slice(head.bytes));
+        let request = |wanted: &[u8]| {
+            matches!(head.start, StartLine::Request { method, .. } if method == wanted)
+                .then(|| Bytes::copy_from_slice(head.bytes))
+        };
         Self {
             flow,
-            invite,
+            invite: request(b"INVITE"),
+            refer: request(b"REFER"),
             status: head.start.status(),
             retry_after_seconds: head.retry_after_seconds(),
             q850_cause: head.q850_cause(),

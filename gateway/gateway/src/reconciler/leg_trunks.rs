@@ -12,7 +12,7 @@ impl LegReconciler {
     /// Applies the trunk of a leg that was just adopted. The call occupies one of the trunk's
     /// channels, even if that exceeds the limit.
     pub(super) fn adopt_trunk(&mut self, now_ms: u64, id: LegId) {
-        let Some(trunk) = self.trunk_of_adopted_leg(id) else { return };
+        let Some(trunk) = self.trunk_of_leg(id) else { return };
         if let Some(leg) = self.legs.get_mut(&key(id)) {
             leg.trunk_slot = lock_trunks(&self.config.trunks).force_slot(&trunk.name);
             leg.dtmf_mode = trunk.dtmf_mode;
@@ -48,8 +48,9 @@ impl LegReconciler {
         self.endpoint.set_trunk(id, trunk, hosts);
     }
 
-    /// A dialog that release 0.1.0 has saved names no trunk, so its address must identify one.
-    fn trunk_of_adopted_leg(&self, id: LegId) -> Option<Arc<TrunkConfig>> {
+    /// Returns a leg's trunk. The dialog of a call to a SIP URI names none, nor does one that release
+    /// 0.1.0 has saved, so its address must identify one.
+    pub(super) fn trunk_of_leg(&self, id: LegId) -> Option<Arc<TrunkConfig>> {
         let trunks = lock_trunks(&self.config.trunks);
         if let Some(name) = self.endpoint.trunk(id) {
             return trunks.trunk(name);

@@ -15,9 +15,10 @@ use sip::{
 };
 
 use super::LegReconciler;
+use crate::egress_policy::uri_address;
 use crate::trunks::{
-    OutboundRoute, TrunkCallSlot, TrunkLimitError, TrunkMaintenanceRequest, is_called_party_cause,
-    is_definite_rejection, is_rejection, lock_trunks, should_retry,
+    OutboundCall, OutboundRoute, TrunkCallSlot, TrunkLimitError, TrunkMaintenanceRequest,
+    is_called_party_cause, is_definite_rejection, is_rejection, lock_trunks, should_retry,
 };
 
 /// Index of the SIP worker that sends the trunks' OPTIONS and REGISTER requests.
@@ -44,7 +45,7 @@ pub(super) enum DialPolicy {
 
 /// The state of a ringing outbound leg, including the routes that remain to be tried.
 pub(super) struct OutboundCallAttempt {
-    invite: InviteParams,
+    call: OutboundCall,
     remaining_routes: VecDeque<OutboundRoute>,
     destination: TransportFlow,
     rang: bool,
@@ -64,6 +65,7 @@ impl LegReconciler {
         if !self.may_ring(key, emergency) {
             return;
         }
+
         let by_number = !is_uri(&dial.target);
         if !by_number && !self.egress.allows_uri(&dial.target) {
             tracing::info!(
@@ -73,26 +75,67 @@ impl LegReconciler {
             );
             return self.on_leg_ended(key, v1::EndCause::Rejected, 403);
         }
+        if !emergency && self.hand_back(now_ms, key, tenant, dial) {
+            return;
+        }
+
         let Some(media) = self.open_rtp_port(key) else {
             return self.on_leg_ended(key, v1::EndCause::Media, 0);
         };
         if let Some(leg) = self.legs.get_mut(&key) {
             leg.early_media_listener = dial.heard_by;
         }
-        let invite = dial_invite(dial, media);
+        let mut call = self.outbound_call(tenant, dial, media);
         if !by_number {
-            return self.endpoint.invite(
-                TimestampMs(now_ms),
-                LegId { tenant, call: key.call, leg: key.leg },
-                invite,
-            );
+            return self.dial_uri(now_ms, LegId { tenant, call: key.call, leg: key.leg }, call);
         }
-        let remaining_routes = lock_trunks(&self.config.trunks)
-            .routes_for(now_ms, &dial.target, route_seed(key))
-            .into();
+
+        let mut routes =
+            lock_trunks(&self.config.trunks).routes_for(now_ms, &dial.target, route_seed(key));
+        if emergency {
+            self.prepare_emergency_call(key, tenant, dial, &mut call, &mut routes);
+        }
         let policy = if emergency { DialPolicy::Emergency } else { DialPolicy::Normal };
-        if !self.try_next_route(now_ms, key, (invite, policy), remaining_routes) {
+        if !self.try_next_route(now_ms, key, (call, policy), routes.into()) {
             self.on_leg_ended(key, v1::EndCause::Unreachable, 503);
+        }
+    }
+
+    /// Calls a SIP URI. It gets the headers of the trunk that has its host, if there is one.
+    fn dial_uri(&mut self, now_ms: u64, id: LegId, mut call: OutboundCall) {
+        let address = uri_address(&call.invite.target);
+        let trunk = address.and_then(|it| lock_trunks(&self.config.trunks).trunk_with_host(it));
+        if let Some(headers) = trunk.map(|trunk| trunk.headers.write(&call.variables)) {
+            call.invite.headers.extend(headers.kept);
+            self.report_dropped_headers(id, headers.dropped);
+        }
+        self.endpoint.invite(TimestampMs(now_ms), id, call.invite);
+    }
+
+    /// Describes the call that an order asks for.
+    pub(super) fn outbound_call(
+        &self,
+        tenant: u32,
+        dial: &v1::DialOut,
+        media: LocalMedia,
+    ) -> OutboundCall {
+        let mut invite = dial_invite(dial, media);
+
+        // A carrier accepts another party's caller ID only in a call that one of its own numbers has
+        // diverted.
+        let own = |number: &str| self.view.internal_number(number, tenant);
+        let is_passed_on = !dial.is_caller_chosen && !dial.caller.is_empty();
+        if is_passed_on
+            && dial.history.is_empty()
+            && !is_uri(&dial.target)
+            && own(&dial.caller).is_none()
+        {
+            invite.history.extend(own(&dial.number).or_else(|| self.view.main_number(tenant)));
+        }
+        OutboundCall {
+            invite,
+            variables: dial.variables.clone(),
+            is_caller_unverified: dial.is_caller_unverified,
         }
     }
 
@@ -103,18 +146,17 @@ impl LegReconciler {
         &self,
         now_ms: u64,
         key: MediaLegId,
+        tenant: u32,
         dial: &v1::DialOut,
         media: LocalMedia,
     ) -> InviteParams {
-        let mut invite = dial_invite(dial, media);
-        if !is_uri(&dial.target)
-            && let Some(route) = lock_trunks(&self.config.trunks)
-                .routes_for(now_ms, &dial.target, route_seed(key))
-                .first()
-        {
-            route.apply_to(&mut invite);
+        let call = self.outbound_call(tenant, dial, media);
+        let routes =
+            lock_trunks(&self.config.trunks).routes_for(now_ms, &dial.target, route_seed(key));
+        match routes.first().filter(|_| !is_uri(&dial.target)) {
+            Some(route) => route.invite(&call).0,
+            None => call.invite,
         }
-        invite
     }
 
     /// Sends the INVITE over the first route that is allowed and has capacity. Returns false if
@@ -123,7 +165,7 @@ impl LegReconciler {
         &mut self,
         now_ms: u64,
         key: MediaLegId,
-        (mut invite, policy): (InviteParams, DialPolicy),
+        (call, policy): (OutboundCall, DialPolicy),
         mut remaining_routes: VecDeque<OutboundRoute>,
     ) -> bool {
         let Some(leg) = self.legs.get_mut(&key) else { return true };
@@ -166,13 +208,14 @@ impl LegReconciler {
                 }
             }
 
-            // Keep the INVITE and the remaining routes, so that a failure can continue on the next
-            // one.
-            route.apply_to(&mut invite);
+            drop(trunks);
+
+            // Keep the call and the remaining routes, so that a failure can continue on the next one.
+            let (invite, dropped) = route.invite(&call);
             leg.dtmf_mode = route.trunk.dtmf_mode;
             let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
             let attempt = OutboundCallAttempt {
-                invite: invite.clone(),
+                call,
                 remaining_routes,
                 destination: route.destination,
                 rang: false,
@@ -180,6 +223,7 @@ impl LegReconciler {
             };
             leg.outbound = Some(Box::new(attempt));
             self.endpoint.invite(TimestampMs(now_ms), id, invite);
+            self.report_dropped_headers(id, dropped);
             return true;
         }
         false
@@ -227,7 +271,7 @@ impl LegReconciler {
             lock_trunks(&self.config.trunks).on_call_succeeded(attempt.destination);
         }
 
-        let OutboundCallAttempt { mut invite, remaining_routes, destination, rang, policy } =
+        let OutboundCallAttempt { mut call, mut remaining_routes, destination, rang, policy } =
             *attempt;
         if let DialPolicy::Campaign { dial_by_ms } = policy {
             let response = self.inbound.as_ref().and_then(|inbound| inbound.status);
@@ -245,9 +289,16 @@ impl LegReconciler {
         if !tries_next || leg.cause.is_some() {
             return false;
         }
+
+        // A server that works may have rejected only the location.
+        let is_repeat = |it: &OutboundRoute| it.omits_location && it.destination == destination;
+        if !failed && let Some(at) = remaining_routes.iter().position(is_repeat) {
+            remaining_routes.make_contiguous()[..=at].rotate_right(1);
+        }
+
         self.stop_early_media(key);
-        invite.attempt = invite.attempt.saturating_add(1);
-        self.try_next_route(now_ms, key, (invite, policy), remaining_routes)
+        call.invite.attempt = call.invite.attempt.saturating_add(1);
+        self.try_next_route(now_ms, key, (call, policy), remaining_routes)
     }
 
     /// Returns the cause and the SIP status to report for an ended leg. Those of an unanswered
@@ -348,12 +399,10 @@ impl LegReconciler {
         status: u16,
         expires_seconds: u32,
     ) {
-        lock_trunks(&self.config.trunks).on_register_response(
-            now_ms,
-            id.0,
-            status,
-            expires_seconds,
-        );
+        let details = self.endpoint.registrar_details(id).cloned().unwrap_or_default();
+        let mut trunks = lock_trunks(&self.config.trunks);
+        trunks.set_registrar_details(id.0, details);
+        trunks.on_register_response(now_ms, id.0, status, expires_seconds);
     }
 }
 
@@ -369,7 +418,7 @@ pub(super) fn is_uri(target: &str) -> bool {
     })
 }
 
-pub(super) fn dial_invite(dial: &v1::DialOut, media: LocalMedia) -> InviteParams {
+fn dial_invite(dial: &v1::DialOut, media: LocalMedia) -> InviteParams {
     let mut invite = InviteParams::to(&dial.target, media);
     invite.caller.clone_from(&dial.caller);
     invite.caller_name.clone_from(&dial.caller_name);

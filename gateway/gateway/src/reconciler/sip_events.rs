@@ -21,6 +21,7 @@ use crate::{
     dns::SipHost,
     refused_calls::RefusalReason,
     shard_messages::{CommandReplyTag, CommandUrgency},
+    trunk_headers::Converted,
 };
 
 /// An incoming INVITE as reported by the SIP endpoint.
@@ -140,6 +141,9 @@ impl LegReconciler {
                     let refer = IncomingRefer { to, user, is_local, replaces_leg, replaces };
                     self.on_refer(now_ms, leg, refer);
                 }
+                EndpointEffect::ReferProgressed { leg, progress } => {
+                    self.on_refer_progress(now_ms, leg, progress)
+                }
                 EndpointEffect::Redirected { leg, mut contacts } => {
                     // Drop the redirect targets that the egress policy forbids. A target without a
                     // URI scheme needs no check, because it is a number or name within this
@@ -234,6 +238,7 @@ impl LegReconciler {
             cancelled.completed_elsewhere = true;
         }
 
+        self.settle_hand_back(key, cause);
         if status == 503 {
             self.log_offer_timeout(key);
         }
@@ -304,7 +309,8 @@ impl LegReconciler {
         } else {
             let country = self.view.countries.of_tenant(id.tenant);
             let dialled = country.and_then(|country| country.to_e164(&number));
-            (self.view.internal_number(&number, id.tenant).unwrap_or(number), None, dialled)
+            let did = self.view.internal_number(&number, id.tenant).filter(|_| !emergency);
+            (did.unwrap_or(number), None, dialled)
         };
 
         let forwarded_from_withheld = forwarded_by.as_ref().is_some_and(|party| party.withheld);
@@ -316,6 +322,15 @@ impl LegReconciler {
                 .or_else(|| self.view.countries.of_tenant(id.tenant)?.to_e164(&number))
                 .unwrap_or(number)
         });
+
+        let variables =
+            if agent.is_empty() { self.invite_variables() } else { Converted::default() };
+        let invite = self.inbound.as_ref().and_then(|inbound| inbound.invite.as_ref());
+        let is_emergency_callback =
+            agent.is_empty() && invite.is_some_and(|it| sip::call_data::is_emergency_callback(it));
+        if emergency && admitted {
+            self.await_emergency_order(id.call, agent.clone(), number.clone());
+        }
 
         let command = Kind::OfferCall(v1::OfferCall {
             call: id.call,
@@ -335,6 +350,8 @@ impl LegReconciler {
             sip_call_id,
             forwarded_from: forwarded_from.unwrap_or_default(),
             forwarded_from_withheld,
+            variables: variables.kept,
+            is_emergency_callback,
         });
 
         // Keep the INVITE until the reply arrives, which may say that another gateway owns the
@@ -347,7 +364,7 @@ impl LegReconciler {
                 .as_mut()
                 .and_then(|inbound| Some((inbound.flow, inbound.invite.take()?)));
             self.pending_invites.extend(inbound.map(|invite| (key, invite)));
-            return;
+            return self.report_dropped_headers(id, variables.dropped);
         }
 
         // The call was not admitted or could not be submitted, so the cluster will never hear of
@@ -355,6 +372,10 @@ impl LegReconciler {
         if let Some(leg) = self.legs.get_mut(&key) {
             leg.acceptance = LegAcceptanceStatus::Unknown;
         }
+        if self.dial_standalone(now_ms, id.call) {
+            return;
+        }
+
         self.config.metrics.calls_refused.inc_by(u64::from(!is_left_to_peer));
         let has_prompts = self.config.metrics.faults.has_prompts.load(Ordering::Relaxed);
         let reason = match trunk_error {
@@ -458,6 +479,7 @@ impl LegReconciler {
         } else {
             self.submit_answer(id, dialog_state);
         }
+        self.connect_if_standalone(now_ms, id.call);
         self.reconcile(now_ms, key);
     }
 
@@ -528,14 +550,18 @@ impl LegReconciler {
     fn on_refer(&mut self, now_ms: u64, id: LegId, referred: IncomingRefer) {
         let IncomingRefer { to, user, is_local: ours, replaces_leg: replaced_leg, replaces } =
             referred;
-        if replaced_leg.is_none()
-            && (self.egress.is_own(&to) || !(ours || self.allows_call_to(&to)))
-        {
+        let is_forbidden = replaced_leg.is_none()
+            && (self.egress.is_own(&to) || !(ours || self.allows_call_to(&to)));
+        if is_forbidden || self.emergency_calls.is_standalone(id.call) {
             // Decline the transfer to a forbidden destination. This cannot fail, because the leg
             // has just sent the REFER.
             let _ = self.endpoint.answer_refer(TimestampMs(now_ms), id, 603);
             return;
         }
+
+        let variables = self.refer_variables(id);
+        self.report_dropped_headers(id, variables.dropped);
+        let trunk_target = self.trunk_target(id, &user).unwrap_or_default();
         let kind = match ours || is_tel(&to) {
             true => v1::target::Kind::Number(
                 self.view.internal_number(&user, id.tenant).unwrap_or(user),
@@ -554,7 +580,10 @@ impl LegReconciler {
             replaces,
             with_call,
             with_leg,
+            variables: variables.kept,
+            trunk_target,
         };
+
         let command = Kind::ReferLeg(refer);
         let ticket = CommandReplyTag::Refer { call: id.call, leg: id.leg, generation };
         let submitted = self.io.has_capacity(id.tenant)

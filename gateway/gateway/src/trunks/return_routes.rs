@@ -23,7 +23,7 @@ impl TrunkTable {
 
     /// Returns the trunk that has a server at this address, or accepts calls from it.
     pub(crate) fn trunk_at(&self, flow: TransportFlow) -> Option<Arc<TrunkConfig>> {
-        self.trunk_with_host(flow).or_else(|| self.trunk_of(flow.remote.ip()))
+        self.trunk_with_host(flow.remote).or_else(|| self.trunk_of(flow.remote.ip()))
     }
 
     /// Returns the names of which a server's certificate must match one, the most likely first. `host`

@@ -182,7 +182,8 @@ fn route_applies_trunk_settings_to_an_invite() {
         LocalMedia { address: "192.0.2.9".parse().unwrap(), port: 4_000, crypto: None },
     );
     invite.identity.withheld = true;
-    route.apply_to(&mut invite);
+    let call = OutboundCall { invite, variables: Vec::new(), is_caller_unverified: false };
+    let (invite, _) = route.invite(&call);
     assert_eq!(
         (invite.target.as_str(), invite.destination),
         ("sip:1@192.0.2.1", Some(udp("192.0.2.1:5060")))

@@ -66,9 +66,8 @@ impl TrunkTable {
             return failure.map(TrunkCondition::Down);
         }
 
-        let mut registrations = self.registrations.iter().map(|(_, registration)| registration);
-        if let Some(missing) = registrations.find(|it| it.trunk == trunk.name && !it.registered) {
-            let reason = describe(missing.last_status?);
+        if let Some(missing) = self.registrations.of(&trunk.name).filter(|it| !it.registered) {
+            let reason = missing.realm_problem().unwrap_or(describe(missing.last_status?));
             let error = format!("the trunk is not registered, because the registrar {reason}");
             return Some(TrunkCondition::Down(error));
         }

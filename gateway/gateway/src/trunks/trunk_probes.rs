@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use health::{DependencyKind, checks::Check};
-use proto::v1::CheckResult;
+use proto::v1::{CheckResult, CheckStatus};
 
 use super::{TrunkTable, trunk_health::is_failure};
 use crate::trunk_config::TrunkConfig;
@@ -12,6 +12,7 @@ use crate::trunk_config::TrunkConfig;
 const CHECK: Check = Check::Dependency(DependencyKind::Trunk);
 const LOGIN_REMEDY: &str = "Compare the trunk's `login` and `registration` with the account at the \
                             carrier, and apply the corrected document.";
+const EMERGENCY_REMEDY: &str = "Add a Trunk with `hosts`, or repair one. Until then, agents must call for help on another phone.";
 
 impl TrunkTable {
     /// Makes an OPTIONS request to every address due.
@@ -27,8 +28,25 @@ impl TrunkTable {
             let result = self.probe_result(trunk, since_ms, &mut is_complete);
             CheckResult { target: trunk.name.clone(), ..result }
         });
-        let results = results.collect();
+        let mut results: Vec<_> = results.collect();
+        results.extend(self.emergency_result(&results));
         (results, is_complete)
+    }
+
+    /// Checks that an emergency call would find a trunk, given the result of each trunk.
+    fn emergency_result(&self, results: &[CheckResult]) -> Option<CheckResult> {
+        let number = self.view.as_ref()?.emergency.first()?;
+        let works = |name: &str| {
+            let result = results.iter().find(|result| result.target == name);
+            result.is_some_and(|it| matches!(it.status(), CheckStatus::Ok | CheckStatus::Warning))
+        };
+        let routes = self.routes_for(0, number, 0);
+        let result = match routes.iter().find(|route| works(&route.trunk.name)) {
+            Some(route) => Check::Emergency
+                .ok(format!("calls can leave by the trunk {}; none was placed", route.trunk.name)),
+            None => Check::Emergency.failed("no working trunk can dial out", EMERGENCY_REMEDY),
+        };
+        Some(CheckResult { target: number.clone(), ..result })
     }
 
     fn probe_result(
@@ -59,12 +77,13 @@ impl TrunkTable {
             }
         }
 
-        let mut registrations = self.registrations.iter().map(|(_, state)| state);
-        let registration = registrations.find(|state| state.trunk == trunk.name);
+        let registration = self.registrations.of(&trunk.name);
         let remedy = DependencyKind::Trunk.declaration().remedy;
         if let Some(state) = registration.filter(|state| !state.registered) {
             *is_complete &= state.last_status.is_some();
             problems.push(format!("REGISTER {}", describe(state.last_status)));
+            problems
+                .extend(state.realm_problem().map(|problem| format!("the registrar {problem}")));
             let is_login_refused = matches!(state.last_status, Some(401 | 403 | 404 | 407));
             let remedy = if is_login_refused { LOGIN_REMEDY } else { remedy };
             return CHECK.failed(problems.join("; "), remedy);

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use sip::{ClientCredentials, OutboundRegistrationParams, TransportFlow};
+use sip::{ClientCredentials, OutboundRegistrationParams, RegistrarDetails, TransportFlow};
 
 use crate::trunk_config::{TrunkConfig, TrunkRegistrationConfig};
 
@@ -26,6 +26,17 @@ pub(super) struct TrunkRegistrationState {
     pub(super) registered: bool,
     /// The status of the current registrar's latest response.
     pub(super) last_status: Option<u16>,
+    pub(super) details: RegistrarDetails,
+}
+
+impl TrunkRegistrationState {
+    /// Explains a challenge that was not answered because of its realm. Setup recognises the wording.
+    pub(super) fn realm_problem(&self) -> Option<String> {
+        let realm = self.details.other_realm.as_ref()?;
+        matches!(self.last_status, Some(401 | 407)).then(|| {
+            format!("asks for a login in the realm `{realm}`, which the trunk does not have")
+        })
+    }
 }
 
 impl TrunkRegistrations {
@@ -61,6 +72,7 @@ impl TrunkRegistrations {
                 registrar: None,
                 registered: false,
                 last_status: None,
+                details: RegistrarDetails::default(),
             };
             self.by_id.insert(*last_id, binding);
         }
@@ -121,8 +133,14 @@ impl TrunkRegistrations {
         binding.registrar.filter(|_| matches!(status, 0 | 408 | 500..=599))
     }
 
-    /// Returns whether a trunk is registered, or `None` if it does not use registration.
-    pub(super) fn is_registered(&self, trunk: &str) -> Option<bool> {
-        self.by_id.values().find(|binding| binding.trunk == trunk).map(|binding| binding.registered)
+    pub(super) fn set_details(&mut self, id: u64, details: RegistrarDetails) {
+        if let Some(binding) = self.by_id.get_mut(&id) {
+            binding.details = details;
+        }
+    }
+
+    /// Returns a trunk's registration, if it has one.
+    pub(super) fn of(&self, trunk: &str) -> Option<&TrunkRegistrationState> {
+        self.by_id.values().find(|binding| binding.trunk == trunk)
     }
 }

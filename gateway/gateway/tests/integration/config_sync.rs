@@ -22,6 +22,7 @@ async fn configuration_with_100_000_agents_is_loaded() {
             shard: 1,
             ha1_md5: vec![1; 16],
             ha1_sha256: vec![2; 32],
+            ..Credential::default()
         });
         view.credentials = agents.collect();
     });

@@ -205,6 +205,7 @@ pub fn add_agent(cluster: &MockCluster, agent: &str) {
             shard: 1,
             ha1_md5,
             ha1_sha256: vec![0; 32],
+            ..Credential::default()
         });
     });
 }

@@ -19,7 +19,9 @@ impl Endpoint {
         request: &Request,
         access: &dyn DidAndAuthLookup,
     ) -> Result<Option<RegisteredAgent>, RequestRejection> {
-        let trunk = access.trunk_allows(flow.remote.ip());
+        let source = flow.remote.ip();
+        let from_host = request.from.uri.host.as_deref().unwrap_or_default();
+        let trunk = access.trunk_allows(source) && !access.is_agent_domain(source, from_host);
         match self.core.registered_agent(flow, access) {
             // Emergency calls are never challenged for a password.
             Some(phone) if is_emergency(&self.core, request, access) => Ok(Some(phone)),
@@ -58,25 +60,35 @@ fn is_emergency(
     request: &Request,
     access: &dyn DidAndAuthLookup,
 ) -> bool {
-    dialled_target(core, request).is_ok_and(|number| access.is_emergency(&number))
+    dialled_target(core, request, access).is_ok_and(|number| access.is_emergency(&number))
 }
 
-/// Returns the call leg that the request's Replaces header refers to. Returns `None` for an
-/// emergency call, which is unauthenticated and so must not take over other calls.
+/// Returns the call leg that the request's Replaces header refers to. Only an authenticated phone may
+/// take over a leg, and any other Replaces is refused (RFC 3891 section 3). An emergency call is
+/// unauthenticated but never refused, so its header is ignored.
 pub(super) fn replaced_leg(
     core: &SharedEndpointState,
     request: &Request,
+    is_phone: bool,
     access: &dyn DidAndAuthLookup,
-) -> Option<LegId> {
-    let value = request.fields.first(SipHeaderName::Replaces)?;
-    replaces_header::referenced_leg(core, &value).filter(|_| !is_emergency(core, request, access))
+) -> Result<Option<LegId>, RequestRejection> {
+    let Some(value) = request.fields.first(SipHeaderName::Replaces) else { return Ok(None) };
+    if is_phone && is_emergency(core, request, access) {
+        return Ok(None);
+    }
+    let leg = replaces_header::referenced_leg(core, &value).filter(|_| is_phone);
+    leg.map(Some).ok_or_else(|| 481.into())
 }
 
 /// Returns what the phone dialled: a local number, name or feature code, or an external SIP URI.
 pub(super) fn dialled_target(
     core: &SharedEndpointState,
     request: &Request,
+    access: &dyn DidAndAuthLookup,
 ) -> Result<String, RequestRejection> {
+    if request.uri.is_sos() {
+        return access.default_emergency_number().ok_or_else(|| 404.into());
+    }
     let limits = &core.config.limits;
     let number = if is_local_request(core, request) {
         request.uri.user_text(limits.name_bytes_max)

@@ -43,6 +43,7 @@ impl Endpoint {
             | OutgoingRequestPurpose::Prack
             | OutgoingRequestPurpose::Register(_)
             | OutgoingRequestPurpose::Options(_)
+            | OutgoingRequestPurpose::Refer
             | OutgoingRequestPurpose::DtmfInfo
             | OutgoingRequestPurpose::LivenessProbe => {
                 self.on_non_invite_response(now, flow, key, tx, response)
@@ -228,6 +229,10 @@ impl Endpoint {
             }
             OutgoingRequestPurpose::Options(id) => {
                 self.on_ping_result(id, 0);
+                LegEventOutcome::Continues
+            }
+            OutgoingRequestPurpose::Refer => {
+                self.on_refer_response(tx.leg, 408);
                 LegEventOutcome::Continues
             }
             OutgoingRequestPurpose::DtmfInfo => {

@@ -191,7 +191,7 @@ impl Endpoint {
     /// Asks the gateway again for a new route to an unresponsive remote party, or ends the leg once
     /// the recovery deadline has passed.
     pub(super) fn on_recovery_timer(&mut self, now: TimestampMs, id: LegId, at: TimestampMs) {
-        let fenced = self.core.is_fenced(id.tenant);
+        let fenced = self.core.is_fenced(id);
         let Some(recovery) =
             self.flow_recoveries.get_mut(&id).filter(|recovery| recovery.due == at)
         else {

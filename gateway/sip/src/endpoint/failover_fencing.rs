@@ -31,6 +31,15 @@ impl Endpoint {
         }
     }
 
+    /// Exempts a call that no other gateway can take over from fencing, or ends its exemption.
+    pub fn set_unfenced(&mut self, call: u64, is_exempt: bool) {
+        if is_exempt {
+            self.core.unfenced_calls.insert(call);
+        } else {
+            self.core.unfenced_calls.remove(&call);
+        }
+    }
+
     /// Records that this incoming call is committed to the Raft log, and sends 100 Trying.
     ///
     /// Only a committed call can fail over to another gateway. An uncommitted call is therefore
@@ -73,7 +82,7 @@ impl Endpoint {
         id: LegId,
         timer: LegTimer,
     ) -> bool {
-        if !self.core.is_fenced(id.tenant) || timer == LegTimer::Trying {
+        if !self.core.is_fenced(id) || timer == LegTimer::Trying {
             return false;
         }
         let Some(leg) = self.legs.get_mut(&id) else { return false };
@@ -97,14 +106,15 @@ impl Endpoint {
 }
 
 impl SharedEndpointState {
-    pub(super) fn is_fenced(&self, tenant: u32) -> bool {
-        self.fenced_tenants.contains(&tenant)
+    pub(super) fn is_fenced(&self, leg: LegId) -> bool {
+        self.fenced_tenants.contains(&leg.tenant) && !self.unfenced_calls.contains(&leg.call)
     }
 
     /// Postpones the timeout of an unanswered INVITE or UPDATE while this gateway is out of contact
     /// with the tenant's Raft leader, because another gateway may have taken over the call. Returns
     /// whether the timeout was postponed.
     pub(super) fn extend_timeout_if_fenced(&mut self, now: TimestampMs, key: u64) -> bool {
+        let is_fenced = self.client_transactions.get(&key).is_some_and(|tx| self.is_fenced(tx.leg));
         let Some(tx) = self.client_transactions.get_mut(&key) else { return false };
         let is_fenceable = matches!(
             tx.purpose,
@@ -112,7 +122,7 @@ impl SharedEndpointState {
                 | OutgoingRequestPurpose::Reinvite
                 | OutgoingRequestPurpose::Update
         );
-        if !is_fenceable || !self.fenced_tenants.contains(&tx.leg.tenant) {
+        if !is_fenceable || !is_fenced {
             return false;
         }
         tx.due = now.plus(FENCE_RECHECK_MS);

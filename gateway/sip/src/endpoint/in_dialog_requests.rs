@@ -5,7 +5,7 @@ use super::message_dispatch::ACCEPT;
 use super::outgoing_call::set_early_media;
 use super::request_validation::{RequestRejection, has_content_type, validate_in_dialog};
 use super::shared_endpoint_state::SharedEndpointState;
-use super::{Endpoint, dtmf_info, prack, refer_transfer, session_timer};
+use super::{Endpoint, dtmf_info, hand_back, prack, refer_transfer, session_timer};
 use crate::call_leg::{CallLeg, LegEventOutcome, LegState};
 use crate::message_parser::{Method, Request};
 use crate::public_types::{EndpointEffect, LegEndCause, LegId, TimestampMs, TransportFlow};
@@ -45,7 +45,7 @@ impl Endpoint {
         {
             return reject(core, now, key, request, leg, &rejection);
         }
-        if matches!(request.method, Method::Invite | Method::Update) && core.is_fenced(id.tenant) {
+        if matches!(request.method, Method::Invite | Method::Update) && core.is_fenced(id) {
             return reject(core, now, key, request, leg, &RequestRejection::retry_later(500));
         }
         let mut leg_outcome = LegEventOutcome::Continues;
@@ -66,7 +66,8 @@ impl Endpoint {
             }
             Method::Refer => refer_transfer::on_refer(core, now, key, request, leg),
             Method::Prack => prack::on_prack(core, now, key, request, leg),
-            Method::Unsupported | Method::Notify | Method::Subscribe => Err(405.into()),
+            Method::Notify => hand_back::on_notify(core, now, key, request, leg),
+            Method::Unsupported | Method::Subscribe => Err(405.into()),
             Method::Unknown | Method::Register | Method::Ack | Method::Cancel => Err(501.into()),
         };
         if let Err(rejection) = outcome {

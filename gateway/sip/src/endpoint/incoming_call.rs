@@ -67,17 +67,16 @@ impl Endpoint {
             return Err(482.into());
         }
 
-        // Only an authenticated phone may take over another leg with a Replaces header.
         let limits = self.core.config.limits;
-        let replaces_leg = phone
-            .as_ref()
-            .and_then(|_| agent_dialled_calls::replaced_leg(&self.core, request, access));
-        validate_invite(request, if replaces_leg.is_some() { REPLACES } else { "" })?;
+        let replaces_leg =
+            agent_dialled_calls::replaced_leg(&self.core, request, phone.is_some(), access);
+        validate_invite(request, if matches!(replaces_leg, Ok(Some(_))) { REPLACES } else { "" })?;
+        let replaces_leg = replaces_leg?;
 
         // A phone dials within its own tenant. For any other caller, the DID selects the tenant.
         let (number, tenant) = match &phone {
             Some(phone) => {
-                (agent_dialled_calls::dialled_target(&self.core, request)?, phone.tenant)
+                (agent_dialled_calls::dialled_target(&self.core, request, access)?, phone.tenant)
             }
             None => dialled_number(request, flow.remote.ip(), limits.name_bytes_max, access)
                 .ok_or(404)?,
@@ -515,11 +514,24 @@ pub(super) fn reject_invite(
     status: u16,
     reason: &str,
 ) {
+    respond_finally(core, now, leg, status, |out| {
+        if !reason.is_empty() {
+            message_writer::reason(out, status, reason);
+        }
+    });
+}
+
+/// Sends a final response other than 2xx to an incoming INVITE.
+pub(super) fn respond_finally(
+    core: &mut SharedEndpointState,
+    now: TimestampMs,
+    leg: &CallLeg,
+    status: u16,
+    write_headers: impl FnOnce(&mut Vec<u8>),
+) {
     let LegState::Incoming(offered) = &leg.state else { return };
     let mut out = offered.template.response(status, &leg.token);
-    if !reason.is_empty() {
-        message_writer::reason(&mut out, status, reason);
-    }
+    write_headers(&mut out);
     core.write_status_headers(&mut out, status);
     let bytes = message_writer::finish(out);
     core.send(offered.template.flow, bytes.clone());

@@ -56,7 +56,7 @@ impl Endpoint {
 
     /// Handles the result of a liveness probe. A timeout is reported as 408.
     pub(super) fn on_liveness_result(&mut self, now: TimestampMs, id: LegId, status: u16) {
-        if !matches!(status, 408 | 481) || self.core.is_fenced(id.tenant) {
+        if !matches!(status, 408 | 481) || self.core.is_fenced(id) {
             return;
         }
         let Some(leg) =

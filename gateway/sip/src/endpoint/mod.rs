@@ -13,6 +13,7 @@ mod dtmf_info;
 mod failover;
 mod failover_cancel;
 mod failover_fencing;
+mod hand_back;
 mod in_dialog_requests;
 mod incoming_call;
 mod invite_routing;

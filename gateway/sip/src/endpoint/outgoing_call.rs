@@ -24,7 +24,10 @@ use crate::transaction::{
     ClientTransaction, ClientTransactionState, OutgoingRequestPurpose, SentInviteFields,
 };
 use crate::uri::Uri;
-use crate::{caller_identity, message_writer};
+use crate::{caller_identity, geolocation, message_writer};
+
+/// Only the caller gives up an emergency call. This limit merely frees an abandoned transaction.
+const EMERGENCY_RING_MS_MAX: u64 = 86_400_000;
 
 /// Headers that `InviteParams::headers` must not set.
 const RESERVED_HEADERS: &[&str] = &[
@@ -236,7 +239,10 @@ impl Endpoint {
                 message_writer::field(&mut out, name, value);
             }
         }
-        message_writer::finish_sdp(out, sdp)
+        match &invite.location {
+            Some(address) => geolocation::finish_invite(out, sdp, address, token),
+            None => message_writer::finish_sdp(out, sdp),
+        }
     }
 
     /// Handles a response to an initial INVITE. `tx` has been removed from `client_transactions`,
@@ -255,7 +261,8 @@ impl Endpoint {
                 ClientTransactionState::Trying { .. } | ClientTransactionState::Proceeding { .. },
                 100..=199,
             ) => {
-                self.core.enter_proceeding(key, &mut tx, now.plus(self.core.config.ring_ms_max));
+                let ring_ms = self.ring_ms_max(id);
+                self.core.enter_proceeding(key, &mut tx, now.plus(ring_ms));
                 let core = &mut self.core;
                 let pending_cancel = self.legs.get_mut(&id).and_then(|leg| {
                     let is_in_order = prack::prack_if_reliable(
@@ -348,6 +355,15 @@ impl Endpoint {
             (ClientTransactionState::Completed | ClientTransactionState::Accepted, _) => {
                 self.core.client_transactions.insert(key, tx);
             }
+        }
+    }
+
+    fn ring_ms_max(&self, id: LegId) -> u64 {
+        match self.legs.get(&id).map(|leg| &leg.state) {
+            Some(LegState::Outgoing(outgoing)) if outgoing.attempt.invite.is_emergency => {
+                EMERGENCY_RING_MS_MAX
+            }
+            _ => self.core.config.ring_ms_max,
         }
     }
 

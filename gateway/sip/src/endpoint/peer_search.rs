@@ -81,7 +81,7 @@ impl Endpoint {
                 established.dns_deadline = TimestampMs(0);
                 let is_reinvite_due = established.pending_media.is_some();
                 self.core.use_best_flow(leg);
-                if is_reinvite_due && !self.core.is_fenced(id.tenant) {
+                if is_reinvite_due && !self.core.is_fenced(id) {
                     reinvite::send_reinvite_or_refresh(&mut self.core, now, leg);
                 }
             }

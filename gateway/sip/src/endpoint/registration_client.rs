@@ -3,15 +3,17 @@
 
 use super::Endpoint;
 use super::shared_endpoint_state::OutgoingRequest;
+use crate::endpoint_config::SipLimits;
 use crate::message_parser::{Method, Response, SipHeaderName};
-use crate::message_writer;
 use crate::public_types::{
-    EndpointEffect, LegId, OutboundRegistrationId, OutboundRegistrationParams, TimestampMs,
+    EndpointEffect, LegId, OutboundRegistrationId, OutboundRegistrationParams, RegistrarDetails,
+    TimestampMs,
 };
 use crate::raw_headers;
 use crate::timer_heap::SipTimerId;
 use crate::transaction::{ClientTransaction, OutgoingRequestPurpose};
-use crate::uri::{Uri, UriScheme};
+use crate::uri::{Uri, UriScheme, sanitize};
+use crate::{digest_client, message_writer};
 
 /// Initial delay before a failed registration is retried. It doubles with each failure, up to
 /// `BACKOFF_MS_MAX`.
@@ -38,6 +40,7 @@ pub(super) struct ClientRegistration {
     failures: u32,
     /// True while the registration is being removed.
     unregistering: bool,
+    details: RegistrarDetails,
 }
 
 impl Endpoint {
@@ -81,6 +84,7 @@ impl Endpoint {
             due: TimestampMs(0),
             failures: 0,
             unregistering: false,
+            details: RegistrarDetails::default(),
         };
         self.registrations.insert(id, binding);
         self.send_register(now, id);
@@ -100,6 +104,12 @@ impl Endpoint {
             self.core.client_transactions.remove(&key);
         }
         self.send_register(now, id);
+    }
+
+    /// Returns what the registrar has said in its latest response.
+    #[must_use]
+    pub fn registrar_details(&self, id: OutboundRegistrationId) -> Option<&RegistrarDetails> {
+        self.registrations.get(&id).map(|binding| &binding.details)
     }
 
     fn send_register(&mut self, now: TimestampMs, id: OutboundRegistrationId) {
@@ -191,6 +201,7 @@ impl Endpoint {
             return;
         }
         let Some(binding) = self.registrations.get_mut(&id) else { return };
+        binding.details = details_of(binding, response, &self.core.config.limits);
         match response.status {
             200..=299 => {
                 let granted = granted_expires(binding, response);
@@ -345,9 +356,30 @@ impl Endpoint {
             }
             OutgoingRequestPurpose::Bye => self.on_bye_result(key, tx.leg, true),
             OutgoingRequestPurpose::DtmfInfo => self.on_info_response(now, tx.leg),
+            OutgoingRequestPurpose::Refer => self.on_refer_response(tx.leg, response.status),
             _ => {}
         }
     }
+}
+
+/// Reads the route from a success response, and the realm from a challenge.
+fn details_of(
+    binding: &ClientRegistration,
+    response: &Response,
+    limits: &SipLimits,
+) -> RegistrarDetails {
+    let mut service_route = response.fields.list(SipHeaderName::ServiceRoute);
+    service_route.retain(|hop| {
+        hop.len() <= limits.uri_bytes_max && Uri::from_header_value(hop.as_bytes()).is_some()
+    });
+    service_route.truncate(limits.routes_max);
+
+    let realms = digest_client::challenged_realms(&response.fields);
+    let own = binding.params.login.as_ref().map(|login| &login.realm);
+    let is_known = own.is_some_and(|own| realms.contains(own));
+    let other_realm = realms.first().filter(|_| !is_known);
+    let other_realm = other_realm.map(|realm| sanitize(realm, limits.name_bytes_max));
+    RegistrarDetails { service_route, other_realm }
 }
 
 /// Returns the user part for the local Contact, taken from the address of record.

@@ -65,7 +65,7 @@ impl Endpoint {
         let Some(call_leg) = self.legs.get_mut(&leg) else { return };
         let LegState::Established(established) = &mut call_leg.state else { return };
         // After a failover, the leg's local media is still that of the previous gateway.
-        if established.media_stale || self.core.is_fenced(leg.tenant) {
+        if established.media_stale || self.core.is_fenced(leg) {
             return;
         }
         if !call_leg.audio.prefer_for_webrtc(codec, &self.core.config) {
@@ -258,7 +258,7 @@ impl Endpoint {
             || (established.media_stale && (may_return || matches!(status, 501..=599)));
         if established.media_stale && !is_temporary {
             let cause = if status == 488 { LegEndCause::Media } else { LegEndCause::Failed };
-            if !core.is_fenced(id.tenant) {
+            if !core.is_fenced(id) {
                 core.hang_up(now, id, &mut leg.dialog, status, "not taken over");
             }
             return LegEventOutcome::Ended(cause, status);
@@ -350,7 +350,7 @@ impl Endpoint {
             LegState::Established(established)
                 if established.pending_request.is_some_and(|pending| pending.key == key) =>
             {
-                if !self.core.is_fenced(id.tenant) {
+                if !self.core.is_fenced(id) {
                     self.core.hang_up(now, id, &mut leg.dialog, status, "dialog broken");
                 }
                 LegEventOutcome::Ended(LegEndCause::Failed, status)

@@ -72,6 +72,7 @@ impl Endpoint {
             OutgoingRequestPurpose::Register(id) => self.is_pending_register(id, key),
             OutgoingRequestPurpose::ReferNotify
             | OutgoingRequestPurpose::Prack
+            | OutgoingRequestPurpose::Refer
             | OutgoingRequestPurpose::DtmfInfo => state.is_some(),
             // These requests are never retried: CANCEL cannot be resubmitted (RFC 3261 22.1), and
             // any response to OPTIONS already proves reachability.

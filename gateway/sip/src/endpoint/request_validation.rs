@@ -57,7 +57,7 @@ fn check_scheme_and_extensions(
     request: &Request,
     extra_option: &str,
 ) -> Result<(), RequestRejection> {
-    if request.uri.scheme == UriScheme::Other {
+    if request.uri.scheme == UriScheme::Other && !request.uri.is_sos() {
         return Err(416.into());
     }
     check_extensions(request, extra_option)

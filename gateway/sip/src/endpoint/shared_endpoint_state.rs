@@ -51,6 +51,8 @@ pub(crate) struct SharedEndpointState {
     /// The tenants whose Raft leader this gateway cannot reach. Another gateway may have taken over
     /// their calls, so timers must not send new SIP requests for those calls.
     pub(crate) fenced_tenants: BTreeSet<u32>,
+    /// The calls that are exempt from the fencing of their tenant.
+    pub(crate) unfenced_calls: BTreeSet<u64>,
 }
 
 impl SharedEndpointState {
@@ -69,6 +71,7 @@ impl SharedEndpointState {
             credentials: BTreeMap::new(),
             effects: VecDeque::new(),
             fenced_tenants: BTreeSet::new(),
+            unfenced_calls: BTreeSet::new(),
         }
     }
 

@@ -36,6 +36,17 @@ pub enum LegEndCause {
     Moved,
 }
 
+/// The progress of a REFER that the endpoint has sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReferProgress {
+    /// The remote party has rejected the REFER, or has not responded.
+    Refused,
+    /// The remote party is calling the target.
+    Accepted,
+    /// The remote party's call to the target has got this final status.
+    Finished(u16),
+}
+
 /// An action or event for the gateway. `Endpoint::poll` returns effects in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EndpointEffect {
@@ -198,6 +209,14 @@ pub enum EndpointEffect {
         /// For an attended transfer to a call outside this cluster, the unescaped Replaces
         /// parameter of the Refer-To URI. It is empty in all other cases.
         replaces: String,
+    },
+    /// A transfer that `Endpoint::refer` has requested has progressed. After a failover, this can
+    /// concern a REFER from the previous gateway.
+    ReferProgressed {
+        /// The leg that is being transferred.
+        leg: LegId,
+        /// What has happened.
+        progress: ReferProgress,
     },
     /// An outgoing call was redirected with a 3xx response. `Ended` with `Moved` follows.
     Redirected {

@@ -1,6 +1,7 @@
 //! Parameters of an outgoing INVITE.
 
 use super::{Codec, LocalMedia, SrtpPolicy, TimestampMs, TransportFlow};
+use crate::geolocation::CivicAddress;
 
 /// Parameters of an outgoing INVITE.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,7 +45,7 @@ pub struct InviteParams {
     /// Credentials for digest challenges.
     pub login: Option<ClientCredentials>,
     /// The SIP domain to use in the From header, and in the Request-URI if the target is a phone
-    /// number. If it is empty, From uses the gateway's own address and the target URI is unchanged.
+    /// number. If it is empty, From uses `carrier.host` and the target URI is unchanged.
     pub domain: String,
     /// The name of the trunk that carries the call, which its saved dialog state keeps.
     pub trunk: Option<std::sync::Arc<str>>,
@@ -57,6 +58,12 @@ pub struct InviteParams {
     /// If set, the INVITE is not retried from this time on or once the phone has rung, even if a
     /// retry could satisfy the response.
     pub retry_deadline: Option<TimestampMs>,
+    /// How the carrier wants the caller and the numbers to be named.
+    pub carrier: CarrierAddressing,
+    /// True for an emergency call, which has `Priority: emergency` and rings without a time limit.
+    pub is_emergency: bool,
+    /// The caller's location (RFC 6442).
+    pub location: Option<Box<CivicAddress>>,
 }
 
 impl InviteParams {
@@ -86,6 +93,9 @@ impl InviteParams {
             max_forwards: 0,
             attempt: 0,
             retry_deadline: None,
+            carrier: CarrierAddressing::default(),
+            is_emergency: false,
+            location: None,
         }
     }
 
@@ -122,6 +132,19 @@ pub struct CallerIdOptions {
     pub asserted: bool,
     /// Whether to send an anonymous From with `Privacy: id`.
     pub withheld: bool,
+}
+
+/// The parts of an INVITE's addresses in which carriers differ.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct CarrierAddressing {
+    /// The host of the caller's URIs if there is no `domain`. Empty for the gateway's own address.
+    pub host: String,
+    /// The account that From names instead of the caller ID, or empty.
+    pub account: String,
+    /// Whether to send the caller ID in P-Preferred-Identity (RFC 3325).
+    pub has_preferred_identity: bool,
+    /// Whether the URIs of phone numbers have `;user=phone` (RFC 3261 19.1.1).
+    pub has_user_phone: bool,
 }
 
 /// Client credentials for digest authentication (RFC 7616), stored as hashes without the password.

@@ -108,6 +108,7 @@ impl NetworkSimulation {
                 | EndpointEffect::Register { .. }
                 | EndpointEffect::Referred { .. }
                 | EndpointEffect::Redirected { .. }
+                | EndpointEffect::ReferProgressed { .. }
                 | EndpointEffect::Bound { .. }
                 | EndpointEffect::Pinged { .. }
                 | EndpointEffect::PresenceSubscribed { .. }

@@ -1,7 +1,7 @@
 //! Raises, escalates and resolves the alerts about queues and agents (ADR 0122).
 //!
-//! No other command and no timer touches alerts, so they cost a call nothing. Once a second, the
-//! leader compares the tenant with its thresholds (`tenant_views::alert_evaluation`), and submits
+//! Only an emergency call raises its alert itself, so alerts cost other calls nothing. Once a second,
+//! the leader compares the tenant with its thresholds (`tenant_views::alert_evaluation`), and submits
 //! `UpdateAlerts` only if something differs or is due. Each notification follows from a committed
 //! change, so a new leader neither repeats nor loses one.
 
@@ -9,7 +9,8 @@ mod alert_outbox;
 mod alert_store;
 
 use core_types::v1::{
-    AlertDigestLine, AlertRecord, ExternalServiceRequest, ReportAlertEmail, UpdateAlerts,
+    AlertDigestLine, AlertEvent, AlertRecord, EmergencyCall, ExternalServiceRequest,
+    ReportAlertEmail, UpdateAlerts,
 };
 
 pub(crate) use self::alert_store::AlertStore;
@@ -46,10 +47,33 @@ pub(crate) fn update_alerts(
     let mut records: Vec<_> = measurements.filter_map(|it| store.measure(it, now)).collect();
     records.extend(store.resolve_due(now, resolve_ms));
     for record in records {
-        queue_emails(cx, &record);
+        // The end of an emergency call's hour says nothing about the emergency.
+        if record.emergency_call.is_none() || record.event() != AlertEvent::Resolved {
+            queue_emails(cx, &record, Vec::new());
+        }
         cx.write_record(RecordKind::Alert(record));
     }
+    begin_due_emails(cx);
+    Ok(CommandAccepted)
+}
 
+/// Announces an agent's emergency call, unless that has been done. `notify` lists further recipients.
+pub(crate) fn raise_emergency_alert(
+    cx: &mut Context<impl HasAlerts>,
+    agent: String,
+    call: EmergencyCall,
+    notify: Vec<String>,
+) {
+    let now = cx.now;
+    if let Some(record) = cx.parts.alerts_mut().raise_emergency(agent, call, now) {
+        queue_emails(cx, &record, notify);
+        cx.write_record(RecordKind::Alert(record));
+        begin_due_emails(cx);
+    }
+}
+
+fn begin_due_emails(cx: &mut Context<impl HasAlerts>) {
+    let now = cx.now;
     let outboxes = cx.parts.alerts_mut().outboxes_mut();
     for (ask, digest) in outboxes.begin_due_attempts(now, &mut cx.last_request_id) {
         cx.out.requests.push(ExternalServiceRequest {
@@ -59,7 +83,6 @@ pub(crate) fn update_alerts(
             ..ExternalServiceRequest::default()
         });
     }
-    Ok(CommandAccepted)
 }
 
 /// Ends an attempt to send an alert e-mail.
@@ -80,12 +103,15 @@ pub(crate) fn resolve_delay_ms<P: ?Sized>(cx: &Context<P>) -> u64 {
     u64::from(cx.centre.alert_resolve_seconds) * 1_000
 }
 
-/// Adds an event to the next e-mail of the tenant's recipients and of the queue's.
-fn queue_emails(cx: &mut Context<impl HasAlerts>, record: &AlertRecord) {
+/// Adds an event to the next e-mail of the tenant's recipients, the queue's and `recipients`.
+fn queue_emails(
+    cx: &mut Context<impl HasAlerts>,
+    record: &AlertRecord,
+    mut recipients: Vec<String>,
+) {
     let queue = cx.document("Queue", &record.queue).and_then(config_document::queue);
     let settings = [cx.centre.alerts.as_ref(), queue.and_then(|queue| queue.alerts.as_ref())];
-    let mut recipients: Vec<String> =
-        settings.into_iter().flatten().flat_map(|it| it.mail_to.iter().cloned()).collect();
+    recipients.extend(settings.into_iter().flatten().flat_map(|it| it.mail_to.iter().cloned()));
     recipients.sort_unstable();
     recipients.dedup();
 

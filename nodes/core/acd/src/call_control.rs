@@ -11,6 +11,7 @@ mod click_to_call;
 mod destinations;
 mod dispositions;
 mod dtmf_dispatch;
+mod emergency_calls;
 mod in_call_star_codes;
 mod leg_events;
 mod masked_dtmf;
@@ -20,11 +21,12 @@ mod phone_requests;
 mod script_answers;
 
 pub(crate) use call_timeouts::expire_call;
-pub(crate) use call_variables::change_call;
 pub use call_variables::check_variables;
+pub(crate) use call_variables::{change_call, report_dropped_headers};
 pub(crate) use click_to_call::originate_call;
 pub(crate) use dispositions::{set_disposition, set_latest_disposition};
 pub(crate) use dtmf_dispatch::press_digits;
+pub(crate) use emergency_calls::report_emergency_call;
 pub(crate) use leg_events::{answer_leg, confirm_leg, end_leg, end_speech};
 pub(crate) use masked_dtmf::{
     DtmfUnmaskRequest, digit_requests, drain_input, has_input_to_drain, resolve_digits,

@@ -78,8 +78,8 @@ impl VoiceAgent {
         let external =
             (self.contacts.is_empty() && static_contact.is_none() && !self.policy.phone.is_empty())
                 .then(|| DesiredLegState::Dial {
+                    details: None,
                     target: self.policy.phone.as_str().into(),
-                    replaces: None,
                     caller_id: None,
                 });
         all.map(|(contact, path)| self.ring_leg(contact, path)).chain(external)

@@ -22,7 +22,7 @@ mod warm_transfer;
 
 pub(crate) use call_data::{Call, NewCallDetails};
 pub(crate) use call_leg::{
-    AudioMix, CALLER_LEG, CallLeg, DesiredLegState, PhoneRingTarget, PromptKind,
+    AudioMix, CALLER_LEG, CallLeg, DesiredLegState, DialDetails, PhoneRingTarget, PromptKind,
 };
 pub(crate) use call_state::{
     CallState, ConnectedParty, Consultation, ConsultationStage, Conversation, Origination,
@@ -60,6 +60,8 @@ pub(crate) struct CallStore {
     by_id: HashMap<CallId, CallKey, BuildCallIdHasher>,
     /// The calls that each gateway handles, indexed by the gateway's position in the gateway table.
     by_gateway: Vec<BTreeSet<CallKey>>,
+    /// The calls that agents have placed, by the agent's name.
+    by_placer: BTreeSet<(Name, CallKey)>,
     /// Locates legs that a transfer or call pickup moved to another call. It maps the original
     /// (call ID, leg number), which the gateway still uses, to the leg's current call and number.
     moved_legs: BTreeMap<(CallId, u32), (CallKey, u32)>,
@@ -115,8 +117,21 @@ impl CallStore {
     fn index_row(&mut self, key: CallKey) {
         let call = &self.rows[key];
         self.by_id.insert(call.id, key);
+        self.by_placer.extend(call.placed_by.clone().map(|name| (name, key)));
         self.moved_legs.extend(moved_legs_of(key, call));
         self.calls_on_mut(call.gateway).insert(key);
+    }
+
+    /// Notes that an agent has placed a new call.
+    pub(crate) fn set_placed_by(&mut self, key: CallKey, agent: Name) {
+        self.by_placer.insert((agent.clone(), key));
+        self.rows[key].placed_by = Some(agent);
+    }
+
+    /// Returns the calls that an agent has placed, whoever has them now.
+    pub(crate) fn placed_by<'a>(&'a self, agent: &'a Name) -> impl Iterator<Item = CallKey> + 'a {
+        let from = self.by_placer.range((agent.clone(), CallKey::from_slot(0))..);
+        from.take_while(move |(name, _)| name == agent).map(|(_, key)| *key)
     }
 
     /// Removes an ended call from the state.
@@ -125,6 +140,9 @@ impl CallStore {
         assert!(call.is_ended(), "only an ended call may be removed");
         for origin in call.legs.iter().filter_map(|leg| leg.origin.as_deref()) {
             self.moved_legs.remove(&(origin.call, origin.leg));
+        }
+        if let Some(agent) = call.placed_by.clone() {
+            self.by_placer.remove(&(agent, key));
         }
         let indexed = self.by_id.remove(&call.id);
         debug_assert_eq!(indexed, Some(key));
@@ -363,6 +381,9 @@ impl CallStore {
             self.moved_legs == moved_legs.collect(),
             "the index of legs moved from other calls is wrong"
         );
+        let placed =
+            self.rows.iter().filter_map(|(key, call)| Some((call.placed_by.clone()?, key)));
+        ensure!(self.by_placer == placed.collect(), "the index of placed calls is wrong");
         for (key, call) in self.rows.iter() {
             let id = call.id;
             ensure!(self.find(id) == Some(key), "call {id}: the ID index entry is wrong");

@@ -194,7 +194,7 @@ pub(crate) fn begin_transfer_segment(cx: &mut Context, key: CallKey) {
     };
     let left_queue = match transfer.kind {
         TransferKind::Dialled => return,
-        TransferKind::Forward => SegmentResult::Forwarded,
+        TransferKind::Forward | TransferKind::EmergencyCallback => SegmentResult::Forwarded,
         TransferKind::Blind | TransferKind::Overflow => SegmentResult::Overflowed,
     };
     let agent = transfer.return_to.filter(|_| transfer.kind == TransferKind::Blind);

@@ -38,7 +38,8 @@ pub(crate) fn call_deadline(cx: &Context, call: &Call) -> Option<Timestamp> {
     };
     let flow = call.execution.as_deref().filter(|_| call.is_in_flow());
     let flow = flow.map(|execution| execution.until);
-    let state = [state, flow, call.pause_deadline()].into_iter().flatten().min();
+    let state =
+        [state, flow, call.external_until(), call.pause_deadline()].into_iter().flatten().min();
     let Some(entry) = call.active_queue_entry() else { return state };
     let is_waiting = call.state == CallState::Waiting;
     let callback = entry.callback.as_deref();
@@ -74,6 +75,10 @@ pub(crate) fn extend_call_deadlines(cx: &mut Context, key: CallKey, ms: u64) {
     };
     if let Some(attributes) = &mut cx.calls[key].attributes {
         postpone(&mut attributes.last_key_at);
+    }
+    if let Some(until) = cx.calls[key].external_until() {
+        cx.calls.set_external_until(key, Some(until.saturating_add(ms)));
+        set_call_timer(cx, key);
     }
     if let Some(execution) = &mut cx.calls[key].execution {
         execution.until = execution.until.saturating_add(ms);

@@ -10,6 +10,7 @@ mod conference_participants;
 mod connected_calls;
 mod consultations;
 mod dial_permissions;
+mod external_parties;
 mod static_contact_calls;
 mod transfer_targets;
 mod transfers;
@@ -18,7 +19,7 @@ mod warm_transfers;
 pub(crate) use call_forwarding::{forward, forward_direct, no_answer_rule, stop_ringing_mobile};
 pub(crate) use call_hooks::CallHooks;
 pub(crate) use call_refusals::{report_refusal, report_release};
-pub(crate) use conference_participants::control_participant;
+pub(crate) use conference_participants::{control_participant, keep_emergency_consultation};
 pub(crate) use connected_calls::{
     connect_party, end_call_part, has_queue_to_return_to, hold, requeue_after_agent_lost, resume,
     start_conversation,
@@ -31,6 +32,9 @@ pub use dial_permissions::may_forward_to;
 pub(crate) use dial_permissions::{
     check_transfer_allowed, dial_refusal, external_address, is_internal_number, outbound_caller_id,
     restrict_redirect, tenant_caller_id,
+};
+pub(crate) use external_parties::{
+    check_return, end_handed_back_call, expire_external_party, return_from_external_party,
 };
 pub(crate) use static_contact_calls::{free_static_contact_agent, occupy_static_contact_agent};
 pub(crate) use transfer_targets::{
@@ -231,6 +235,7 @@ pub(crate) fn end_call(
     } else {
         statistics::count_unqueued_end(cx, key, outcome);
     }
+    dial_permissions::charge_placing_agent(cx, key);
     let record = write_call_record(cx, key, queue, outcome, ended_by);
     cx.calls.unindex_callback(key, &mut cx.router);
     cx.calls[key].state = CallState::Ended { record };

@@ -19,12 +19,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use core_types::v1::{Campaign, Flow, Inbox, flow_step};
+use core_types::v1::{Campaign, Destination, Flow, Inbox, Site, flow_step};
 use core_types::{Fields, Value};
 
 /// The kinds of configuration document that the ACD state machine uses, in the order in which they
 /// are applied.
-const KINDS: [&str; 15] = [
+const KINDS: [&str; 17] = [
     "Skill",
     "Zone",
     "Calendar",
@@ -40,6 +40,8 @@ const KINDS: [&str; 15] = [
     "Flow",
     "Campaign",
     "Inbox",
+    "Site",
+    "Destination",
 ];
 
 /// The identity of a configuration document: the index of its kind in `KINDS`, and its name.
@@ -86,7 +88,8 @@ macro_rules! of_kind {
 
 of_kind!(
     skill Skill, zone Zone, schedule Schedule, centre Centre, caller Caller, queue Queue, agent Agent,
-    forwarding Forwarding, number Number, flow Flow, campaign Campaign, inbox Inbox
+    forwarding Forwarding, number Number, flow Flow, campaign Campaign, inbox Inbox,
+    site Site, destination Destination
 );
 
 /// Unwraps an optional protobuf action to the variant of its `oneof` field.

@@ -4,7 +4,7 @@ use cluster_version::Feature;
 use core_types::v1::YieldLeg;
 
 use crate::Name;
-use crate::call_store::{Call, CallLeg, CallState};
+use crate::call_store::{Call, CallLeg};
 use crate::context::Context;
 use crate::ivr::{self, IvrHooks};
 use crate::slab_table::{CallKey, GatewayKey};
@@ -70,10 +70,12 @@ fn yield_order(call: &Call, leg: &CallLeg, is_reached: bool) -> Order {
 
 /// Returns true if another gateway can take over every leg without the parties noticing.
 pub(crate) fn is_stable(call: &Call) -> bool {
-    !matches!(call.state, CallState::Ended { .. }) && call.legs().iter().all(|leg| leg.is_stable())
+    has_stable_parties(call) && call.legs().iter().all(|leg| leg.is_stable())
 }
 
 /// Like [`is_stable`], but ignores the legs of supervisors, which must not hold up a transfer.
 pub(crate) fn has_stable_parties(call: &Call) -> bool {
-    !call.is_ended() && call.legs().iter().all(|leg| leg.is_monitor || leg.is_stable())
+    !call.is_ended()
+        && !call.may_be_standalone
+        && call.legs().iter().all(|leg| leg.is_monitor || leg.is_stable())
 }

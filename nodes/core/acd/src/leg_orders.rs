@@ -11,7 +11,8 @@ use core_types::v1::{
 };
 
 use crate::call_store::{
-    AudioMix, Call, CallLeg, CallState, DesiredLegState, PhoneRingTarget, PromptKind, TransferKind,
+    AudioMix, CALLER_LEG, Call, CallLeg, CallState, DesiredLegState, DialDetails, PhoneRingTarget,
+    PromptKind, TransferKind,
 };
 use crate::config_document::{AnswerMode, Presentation};
 use crate::context::Context;
@@ -116,20 +117,19 @@ fn encode_leg_state(
             })
         }
         DesiredLegState::Ring(phone) => LegInstruction::Ring(ring_order(cx, call, leg, phone)),
-        DesiredLegState::Dial { target, replaces, caller_id: None } => {
-            LegInstruction::Dial(DialOut {
-                replaces: text(replaces),
-                ..dial_order(cx, call, leg, target)
-            })
+        DesiredLegState::Dial { target, caller_id: None, details } => {
+            LegInstruction::Dial(dial_order(cx, call, leg, target, details.as_deref()))
         }
         // The caller ID of an agent or a campaign overrides the tenant's setting.
-        DesiredLegState::Dial { target, caller_id: Some(caller_id), .. } => {
+        DesiredLegState::Dial { target, caller_id: Some(caller_id), details, .. } => {
             LegInstruction::Dial(DialOut {
                 caller: caller_id.to_string(),
                 caller_name: String::new(),
                 hidden: false,
                 is_caller_chosen: true,
-                ..dial_order(cx, call, leg, target)
+                is_caller_unverified: false,
+                replaces: String::new(),
+                ..dial_order(cx, call, leg, target, details.as_deref())
             })
         }
         DesiredLegState::Hear(mix) => hear_order(cx, call, leg, mix).into_order(cx.cluster_version),
@@ -209,7 +209,13 @@ fn hear_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, mix: &AudioMix) -
 
 /// Builds the instruction for a gateway to dial an external number, including the caller ID to
 /// present.
-fn dial_order(cx: &Context, call: &Call, leg: &CallLeg, target: &str) -> DialOut {
+fn dial_order(
+    cx: &Context,
+    call: &Call,
+    leg: &CallLeg,
+    target: &str,
+    details: Option<&DialDetails>,
+) -> DialOut {
     let centre = &cx.centre;
     let to_caller = leg.party.is_none();
     let presentation = if to_caller { Presentation::Company } else { centre.outside() };
@@ -225,14 +231,22 @@ fn dial_order(cx: &Context, call: &Call, leg: &CallLeg, target: &str) -> DialOut
     };
     let hidden = presentation == Presentation::Hidden;
     let passes_on_caller = matches!(presentation, Presentation::Unspecified | Presentation::Caller);
+    let is_unverified = call.attributes.as_ref().is_some_and(|it| it.is_caller_unverified);
+    let DialDetails { replaces, agent, variables, may_hand_back } =
+        details.cloned().unwrap_or_default();
+
     DialOut {
+        agent,
+        variables,
+        is_caller_unverified: passes_on_caller && is_unverified,
+        hand_back_leg: if may_hand_back { CALLER_LEG } else { 0 },
         target: target.to_owned(),
         caller,
         caller_name,
         hidden,
         is_caller_chosen: !(passes_on_caller && call.has_original_caller()),
         history: call.history.to_vec(),
-        replaces: String::new(),
+        replaces: text(&replaces),
         number: call.number.to_string(),
         diverted: call.diverted.into(),
         heard_by: call

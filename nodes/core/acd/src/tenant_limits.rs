@@ -42,6 +42,16 @@ pub const ESTIMATE_CALLS_MIN: u64 = 5;
 pub const TRANSFER_EXCLUSION_MS: u64 = 15_000;
 /// The maximum ring time in milliseconds of a call that an agent places.
 pub const OUTBOUND_RING_MS: u64 = 180_000;
+/// Only the caller gives up an emergency call. This limit merely frees a call that is stuck.
+pub const EMERGENCY_RING_MS: u64 = 86_400_000;
+/// How long an emergency call's alert stays active, and a call back rings its agent.
+pub const EMERGENCY_ALERT_MS: u64 = 3_600_000;
+/// How long a call back from the emergency services rings each agent.
+pub const EMERGENCY_CALLBACK_RING_MS: u64 = 30_000;
+/// The maximum number of notices about one call.
+pub const NOTICES_MAX: usize = 16;
+/// The maximum length of a notice.
+pub const NOTICE_CHARS_MAX: usize = 200;
 /// How long, in milliseconds, the idempotency key of a call that the API has started is remembered.
 pub const REQUEST_RETENTION_MS: u64 = 24 * 3_600_000;
 /// The maximum number of such keys. The oldest is forgotten first.

@@ -133,7 +133,8 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
         }
         LegInstruction::Dial(dial) => {
             let shown = if dial.hidden { "hidden" } else { &dial.caller };
-            format!("dial {} showing {shown}{}", dial.target, replacing(&dial.replaces))
+            let unverified = if dial.is_caller_unverified { ", unverified" } else { "" };
+            format!("dial {} showing {shown}{unverified}{}", dial.target, replacing(&dial.replaces))
         }
         LegInstruction::Gone(ReleaseLeg { sip_status, reason }) => {
             format!("gone ({sip_status} {reason})")

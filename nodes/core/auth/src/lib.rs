@@ -561,11 +561,11 @@ impl AuthenticatedUser {
         self.documents.title(kind, self.tenant.wire_name(), name)
     }
 
-    /// Returns the name and display name of each queue in the user's tenant. Auditors get none.
-    pub fn queue_titles(&self) -> impl Iterator<Item = (String, String)> {
-        let kind = DocumentKind::from_name("Queue").filter(|_| self.role != AccessRole::Auditor);
-        let queues = kind.into_iter().flat_map(|kind| self.documents.of_kind(kind));
-        let own = queues.filter(|document| document.tenant == self.tenant.wire_name());
+    /// Returns the name and display name of the tenant's documents of a kind. Auditors get none.
+    pub fn titles_of(&self, kind: &str) -> impl Iterator<Item = (String, String)> {
+        let kind = DocumentKind::from_name(kind).filter(|_| self.role != AccessRole::Auditor);
+        let all = kind.into_iter().flat_map(|kind| self.documents.of_kind(kind));
+        let own = all.filter(|document| document.tenant == self.tenant.wire_name());
         own.filter_map(|document| {
             Some((DocumentKind::of(document)?.1.to_owned(), document.title.clone()))
         })

@@ -6,12 +6,14 @@ import { ChangeList } from '../config/change-list.tsx';
 import { ATTEMPTS_MAX, applyDocuments, isStale, loadDocuments, type ConfigDocument } from '../config/documents.ts';
 import { fieldLabel } from '../config/labels.ts';
 import { t as editorText } from '../config/messages.ts';
+import { offeredFields } from '../config/offered-fields.ts';
 import { NoteInput } from '../config/save-bar.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { fieldsOf, findField } from '../config/schema.ts';
 import { HIDDEN_KEYS } from '../config/structure-editors.tsx';
 import { validateFields } from '../config/validation.ts';
 import { isWithin } from '../config/values.ts';
+import { AppContext, useApp, type App } from '../shell/app-context.ts';
 import { confirmDiscard, useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { Button } from '../ui/button.tsx';
 import { Dialog, showDialog } from '../ui/dialog.tsx';
@@ -23,8 +25,10 @@ import { t } from './messages.ts';
 import { confirmOwnRoleChange } from './own-account.ts';
 
 /** Resolves to whether the change was saved. */
-export async function showBulkEditDialog(kind: string, names: string[], includesOwnAccount: boolean): Promise<boolean> {
-  return await showDialog<boolean>((close) => <BulkEditDialog kind={kind} names={names} includesOwnAccount={includesOwnAccount} onClose={close} />) ?? false;
+export async function showBulkEditDialog(app: App, kind: string, names: string[], includesOwnAccount: boolean): Promise<boolean> {
+  return await showDialog<boolean>((close) => (
+    <AppContext.Provider value={app}><BulkEditDialog kind={kind} names={names} includesOwnAccount={includesOwnAccount} onClose={close} /></AppContext.Provider>
+  )) ?? false;
 }
 
 /** Applies the change to the documents as they are now, so that it undoes nobody's edits. */
@@ -68,7 +72,8 @@ function BulkEditDialog({ kind, names, includesOwnAccount, onClose }: BulkEditDi
   const [note, setNote] = useState('');
   const [state, setState] = useState<{ isBusy?: boolean, isChecked?: boolean, reply?: ApplyReply, error?: string, savedCount?: number }>({});
   useUnsavedChanges(change.value !== undefined);
-  const fields = fieldsOf(kind).filter(({ key }) => ![...HIDDEN_KEYS, 'password'].includes(key)).map((field) => [field.key, fieldLabel(field)] as const);
+  const offered = offeredFields(fieldsOf(kind), useApp().session);
+  const fields = offered.filter(({ key }) => ![...HIDDEN_KEYS, 'password'].includes(key)).map((field) => [field.key, fieldLabel(field)] as const);
   const hasEntries = (key: string): boolean => ['list', 'mapping'].includes(findField(kind, key)?.value.type ?? '');
   const errors = new Map([...validateFields(kind, { [change.key]: change.value })].filter(([path]) => isWithin(path, change.key)));
   const edit = (changed: Partial<BulkChange>): void => {

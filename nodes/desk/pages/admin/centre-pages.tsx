@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useDocumentEditor, type DocumentEditor } from '../config/document-editor.tsx';
 import { loadDocuments, type ConfigDocument } from '../config/documents.ts';
 import { fieldLabel, kindLabel, valueLabel } from '../config/labels.ts';
+import { newCentre, withUsualDenyList } from '../config/new-centre.ts';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { asMapping, asText, withKey } from '../config/values.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -30,8 +31,9 @@ interface CentrePageProps {
 function CentreEditor({ title, name, children }: CentrePageProps & { name: string | undefined }): VNode {
   const { session, refreshSession } = useApp();
   // The session contains the dispositions, the break reasons and the time zone.
-  const editor = useDocumentEditor('Centre', name, { initial: { name: session.tenant || 'main', restrict_transfers: true }, onSaved: () => withErrorToast(refreshSession) });
-  return <EditorLayout editor={editor} title={title}>{children(editor)}</EditorLayout>;
+  const editor = useDocumentEditor('Centre', name, { initial: newCentre(session), onSaved: () => withErrorToast(refreshSession) });
+  const setDraft = (centre: ConfigDocument): void => editor.setDraft(withUsualDenyList(editor.stored, editor.draft, centre));
+  return <EditorLayout editor={editor} title={title}>{children({ ...editor, setDraft })}</EditorLayout>;
 }
 
 export function CentrePage(props: CentrePageProps): VNode {

@@ -10,6 +10,7 @@ import { InboxForm, QueueForm } from './channel-forms.tsx';
 import type { DocumentFormProps } from './document-form.tsx';
 import { DocumentPages } from './document-pages.tsx';
 import { t } from './messages.ts';
+import { isPageOffered } from './offered-pages.ts';
 import { PromptForm } from './prompt-form.tsx';
 import { RetentionPage } from './retention-page.tsx';
 import { GroupForm } from './scim-documents.tsx';
@@ -24,18 +25,16 @@ import { WebhookForm } from './webhook-form.tsx';
 
 type Page = {
   id: keyof typeof pageSummaries,
-  /** Whether the page concerns the whole cluster, and is therefore only for users of the default tenant. */
-  isClusterWide?: boolean,
 } & ({ kind: string, Form?: ComponentType<DocumentFormProps> } | { View: ComponentType });
 
 const GROUPS: [title: string, pages: Page[]][] = [
   [groupTitles.routing, [
     { id: 'numbers', kind: 'Number' }, { id: 'queues', kind: 'Queue', Form: QueueForm }, { id: 'schedules', kind: 'Schedule' }, { id: 'calendars', kind: 'Calendar' },
-    { id: 'prompts', kind: 'Prompt', Form: PromptForm }, { id: 'callers', kind: 'Caller' }, { id: 'regions', kind: 'Region' },
+    { id: 'prompts', kind: 'Prompt', Form: PromptForm }, { id: 'callers', kind: 'Caller' }, { id: 'regions', kind: 'Region' }, { id: 'destinations', kind: 'Destination' },
   ]],
   [groupTitles.agents, [
     { id: 'teams', kind: 'Team' }, { id: 'groups', kind: 'Group', Form: GroupForm }, { id: 'skills', kind: 'Skill' },
-    { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' },
+    { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' }, { id: 'sites', kind: 'Site' },
   ]],
   [groupTitles.quality, [
     { id: 'recording', View: RecordingPolicyPage }, { id: 'retention', View: RetentionPage },
@@ -47,8 +46,8 @@ const GROUPS: [title: string, pages: Page[]][] = [
     { id: 'sms-providers', kind: 'SmsProvider', Form: SmsProviderForm }, { id: 'sms-templates', kind: 'SmsTemplate' },
   ]],
   [groupTitles.system, [
-    { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm, isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
-    { id: 'tenants', kind: 'Tenant', Form: TenantForm, isClusterWide: true },
+    { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
+    { id: 'tenants', kind: 'Tenant', Form: TenantForm },
     { id: 'scim', View: ScimPage }, { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
   ]],
 ];
@@ -61,7 +60,7 @@ export default function ConfigurationPage(): VNode {
   const otherSection = OTHER_SECTIONS.get(id);
   const redirect = otherSection && routeTo([otherSection, ...rest]);
   useLayoutEffect(() => { if (redirect) replaceRoute(redirect); }, [redirect]);
-  const groups = GROUPS.map(([title, pages]) => ({ title, pages: pages.filter((page) => !page.isClusterWide || !session.tenant) }));
+  const groups = GROUPS.map(([title, pages]) => ({ title, pages: pages.filter((page) => isPageOffered(page.id, session)) }));
   const current = groups.flatMap(({ pages }) => pages).find((page) => page.id === id);
   const navigation = (
     <nav class={current ? 'admin-navigation' : 'admin-overview'} aria-label={t.configuration}>

@@ -7,6 +7,7 @@ import { fieldsOf, kindSchema } from '../config/schema.ts';
 import { useTrunkStateColumn } from '../health/trunk-state.tsx';
 import { labelOf } from '../i18n.ts';
 import { IMPORTABLE_KINDS, showImportDialog } from '../import/import-dialog.tsx';
+import { useApp } from '../shell/app-context.ts';
 import { navigate, replaceQuery, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { DataTable, TablePage, useTablePosition, type Column } from '../ui/data-table.tsx';
@@ -83,6 +84,7 @@ function useColumns(kind: string, listRoute: string): ListColumn[] {
 
 /** `list` has either all documents or the first page. */
 function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: string, list: DocumentPage }): VNode {
+  const app = useApp();
   const columns = useColumns(kind, listRoute);
   // The search is part of the address, so that Back returns to it.
   const typed = useRoute().query.get('search') ?? '';
@@ -145,7 +147,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
         <input type="search" class="admin-search" aria-label={common.search} placeholder={common.search} maxLength={200} value={typed} onInput={(event) => replaceQuery('search', event.currentTarget.value)} />
         <span class="muted" role="status">{ticked.isLoading ? common.loading : selected.length ? t.selectedCount(selected.length) : t.totalCount(total)}</span>
         {selected.length > 0 && kind !== 'Prompt' && fieldsOf(kind).length > 0 && (
-          <Button icon="edit" onClick={() => showBulkEditDialog(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
+          <Button icon="edit" onClick={() => showBulkEditDialog(app, kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
         )}
         {selected.length > 0 && kind === 'Agent' && <SelectedUsersActions names={selected} onDone={clearIfDone} />}
         {selected.length > 0 && <Button icon="trash" variant="danger" onClick={() => confirmAndDelete(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.deleteSelected}</Button>}

@@ -2,9 +2,11 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { SaveBar, YamlView, type DocumentEditor } from '../config/document-editor.tsx';
+import { offeredFields } from '../config/offered-fields.ts';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { fieldsOf, findField } from '../config/schema.ts';
 import { HIDDEN_KEYS } from '../config/structure-editors.tsx';
+import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { QueryResult } from '../ui/errors.tsx';
 import { FORM_LAYOUTS } from './form-layouts.ts';
@@ -75,10 +77,10 @@ interface KindFieldsProps {
 /** Shows all fields of the draft's kind: the important ones in a card, and the others in collapsed groups. */
 export function KindFields({ editor, omit = [], children }: KindFieldsProps): VNode {
   const { draft } = editor;
-  const all = fieldsOf(draft.kind).map(({ key }) => key).filter((key) => !HIDDEN_KEYS.includes(key));
+  const all = offeredFields(fieldsOf(draft.kind), useApp().session).map(({ key }) => key).filter((key) => !HIDDEN_KEYS.includes(key));
   const { primary = all, groups = {} } = FORM_LAYOUTS[draft.kind] ?? {};
   const listed = [...primary, ...Object.values(groups).flat()];
-  const isShown = (key: string): boolean => !omit.includes(key);
+  const isShown = (key: string): boolean => all.includes(key) && !omit.includes(key);
   const shownGroups = Object.entries({ ...groups, other: all.filter((key) => !listed.includes(key)) }).map(([id, keys]) => ({ id, keys: keys.filter(isShown) }));
   return (
     <>

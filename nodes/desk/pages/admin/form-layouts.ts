@@ -17,7 +17,7 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Agent: {
     primary: ['email', 'login_name', 'role', 'team', 'extension', 'leads', 'queues', 'skills'],
     groups: {
-      phone: ['password', 'phone', 'contact', 'srtp', 'ring_all_contacts', 'capacity'],
+      phone: ['password', 'phone', 'contact', 'srtp', 'ring_all_contacts', 'capacity', 'site'],
       conversations: ['channels'],
       externalCalls: ['calls_out', 'number', 'calls_out_max', 'minutes_out_max'],
       voicemailAndRecording: ['mail_to', 'recording'],
@@ -45,7 +45,15 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Prompt: { primary: [] },
   Caller: { primary: ['numbers', 'refuse', 'priority', 'queue'], notCopied: ['numbers'] },
   Forwarding: { initial: { rules: [{ when: 'no-answer', to: [{}] }] }, notCopied: ['agent'] },
-  Trunk: { primary: ['addresses', 'hosts', 'login', 'registration'] },
+  Site: { primary: ['street', 'house_number', 'floor', 'room', 'city', 'state', 'postal_code', 'country', 'callback_number', 'notify'], notCopied: ['callback_number'] },
+  Destination: { primary: ['number', 'sip'] },
+  Trunk: {
+    primary: ['profile', 'addresses', 'hosts', 'login', 'registration'],
+    groups: {
+      carrier: ['numbers', 'inbound_e164', 'country', 'domain', 'from_user', 'assert_identity', 'preferred_identity', 'diversion', 'user_phone', 'account_header'],
+      callData: ['accept_headers', 'send_headers', 'transfer', 'accept_refer'],
+    },
+  },
   Tenant: { primary: [] },
   Webhook: { primary: ['url', 'events', 'queues'], notCopied: ['secret'] },
   Campaign: {
@@ -65,10 +73,11 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
     groups: { filters: ['channel', 'direction', 'recording', 'min_talk_seconds', 'max_talk_seconds', 'dispositions', 'categories', 'queues', 'teams', 'agents'] },
   },
   Centre: {
-    primary: ['zone', 'country', 'language', 'number', 'emergency'],
+    primary: ['zone', 'country', 'language', 'number', 'emergency', 'site'],
     groups: {
       desk: ['screen_pop', 'offline_logout_seconds', 'show_monitoring', 'codes'],
       conversations: ['interrupted_by'],
+      externalCalls: ['calls_out_deny', 'external_call_minutes_max'],
       transfers: ['restrict_transfers', 'outside', 'target_ring_seconds', 'hops_max', 'blind_code', 'consult_code', 'transfer_prompt', 'transfer_failed'],
       attemptLimits: ['attempts_per_number_max', 'attempts_per_number_days', 'attempt_interval_minutes', 'answered_interval_days'],
       callbacks: ['callback_digits_min', 'callback_allow', 'callback_allow_premium'],

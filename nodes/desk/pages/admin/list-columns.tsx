@@ -23,6 +23,8 @@ const COLUMN_KEYS: Record<string, string[]> = {
   Prompt: ['text'],
   Caller: ['numbers', 'refuse', 'priority', 'queue'],
   Region: ['numbers'],
+  Destination: ['number', 'sip'],
+  Site: ['street', 'house_number', 'city', 'callback_number'],
   Forwarding: ['agent', 'rules'],
   Trunk: ['hosts', 'addresses'],
   Webhook: ['url', 'events', 'queues'],

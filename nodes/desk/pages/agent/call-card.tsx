@@ -14,7 +14,9 @@ import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
 import { CallControls, RecordingControls } from './call-controls.tsx';
-import { campaignCallDetails, canServerHangUp, customerOf, incomingCallDetails, isDiallingFor, isOutgoing, isRingingFor, ivrPath, otherParty, outgoingCallDetails, placedBy } from './call-details.ts';
+import {
+  campaignCallDetails, canServerHangUp, customerOf, hasFailedVerification, incomingCallDetails, isDiallingFor, isOutgoing, isRingingFor, ivrPath, otherParty, outgoingCallDetails, placedBy,
+} from './call-details.ts';
 import { campaignStageLabels, campaignTexts } from './campaign-messages.ts';
 import { PreviewButtons } from './campaign-preview.tsx';
 import type { Handover } from './dial-targets.ts';
@@ -122,6 +124,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
           )}
         </div>
       </header>
+      {hasFailedVerification(call) && <p class="error-box" role="alert">{t.callerUnverified}</p>}
       {!isRinging && !isPreview && <CallControls call={call} agent={agent} isDialling={isDialling} onHandover={onHandover} />}
       {!isRinging && !isDialling && <FollowUpButtons callId={call.call} party={party.name} customer={customerOf(call)} />}
       <RecordingControls call={call} isConnected={!isRinging && !isDialling} />

@@ -80,6 +80,11 @@ function callVariables(call: DeskCall): [name: string, value: string][] {
   return call.kept.map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]);
 }
 
+/** Returns true if the carrier has reported that the caller ID failed STIR/SHAKEN verification. */
+export function hasFailedVerification(call: DeskCall): boolean {
+  return call.kept.includes('caller-verification=failed');
+}
+
 export function customerOf(call: DeskCall): Customer {
   const number = call.direction === 'internal' ? '' : call.direction === 'outbound' ? call.number : call.caller;
   return { number, campaign: call.campaign?.campaign ?? '', variables: callVariables(call) };

@@ -1,4 +1,5 @@
-// Finds the colleagues, queues and numbers that an agent can call, consult or transfer to.
+// Finds the colleagues, queues, destinations and numbers that an agent can call, consult or transfer to.
+import { hasTelephonySettings } from '../api/cluster-version.ts';
 import { searchTerms, type LiveQuery } from '../api/live-view.ts';
 import type { DeskAgent, Session, Target } from '../api/types.ts';
 import { locale } from '../i18n.ts';
@@ -8,6 +9,7 @@ import { foldForSearch } from '../ui/search-text.ts';
 export type Handover = 'transfer' | 'consult';
 
 export interface DialTarget {
+  kind: 'number' | 'agent' | 'queue' | 'destination';
   key: string;
   title: string;
   target: Target;
@@ -20,6 +22,7 @@ export interface DialTarget {
 const COLLEAGUES_MAX = 40;
 const PHONE_NUMBER = /^\+?[\d\s()/.-]{2,}$/;
 const collator = new Intl.Collator(locale, { numeric: true });
+const byTitle = (left: DialTarget, right: DialTarget): number => collator.compare(left.title, right.title);
 
 /** Removes the spaces and punctuation with which people write phone numbers, and the optional trunk prefix in `+49 (0)30`. */
 export function dialString(text: string): string {
@@ -32,18 +35,24 @@ export function colleagueQuery(search: string): LiveQuery {
   return { table: 'VIEW_TABLE_AGENTS', search: terms, logged_in: !terms.length, order_by: [{ column: 'VIEW_COLUMN_STATE', descending: false }], limit: COLLEAGUES_MAX };
 }
 
-/** Returns the typed number, then the colleagues that the server has found, then the queues. */
+/** Returns the typed number, then the colleagues that the server has found, then the queues, then the external destinations. */
 export function findTargets(search: string, handover: Handover | undefined, session: Session, colleagues: readonly DeskAgent[]): DialTarget[] {
   const text = foldForSearch(search.trim());
   const matches = (...names: string[]): boolean => names.some((name) => foldForSearch(name).includes(text));
   const agents = colleagues.filter((agent) => agent.name !== session.name)
     // Enter chooses the first, which must not be a420 if a42 was typed.
     .sort((left, right) => Number(right.name.toLowerCase() === text) - Number(left.name.toLowerCase() === text))
-    .map((agent) => ({ key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, address: agent.name, agent }));
+    .map((agent): DialTarget => ({ kind: 'agent', key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, address: agent.name, agent }));
   const queues = (handover || text ? Object.entries(session.queues) : [])
     .filter(([name, title]) => matches(name, title))
-    .map(([name, title]) => ({ key: `queue ${name}`, title: title || name, target: { queue: name }, address: name }))
-    .sort((left, right) => collator.compare(left.title, right.title));
+    .map(([name, title]): DialTarget => ({ kind: 'queue', key: `queue ${name}`, title: title || name, target: { queue: name }, address: name }))
+    .sort(byTitle);
+  // The server resolves a destination's name where it expects a number.
+  const destinations = (hasTelephonySettings(session) ? Object.entries(session.destinations) : [])
+    .filter(([name, title]) => matches(name, title))
+    .map(([name, title]): DialTarget => ({ kind: 'destination', key: `destination ${name}`, title: title || name, target: { number: name }, address: name }))
+    .sort(byTitle);
   const number = PHONE_NUMBER.test(text) ? dialString(text) : '';
-  return [...number ? [{ key: `number ${number}`, title: text, target: { number }, address: number }] : [], ...agents, ...queues];
+  const typed: DialTarget[] = number ? [{ kind: 'number', key: `number ${number}`, title: text, target: { number }, address: number }] : [];
+  return [...typed, ...agents, ...queues, ...destinations];
 }

@@ -1,4 +1,4 @@
-// The directory of colleagues, queues and numbers. It receives colleagues from the server only while it lists them.
+// The directory of colleagues, queues, destinations and numbers. It receives colleagues from the server only while it lists them.
 import type { RefObject, VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isWithCaller } from '../api/agent-states.ts';
@@ -54,7 +54,7 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
   const enterAtMs = useRef(0);
 
   const listsQueues = Boolean(handover) || search.trim() !== '';
-  // Queues come with the session, which may be older than the newest queue.
+  // Queues and destinations come with the session, which may be older than the newest of them.
   useEffect(() => {
     if (listsQueues) dispatchEvent(new Event('queueschange'));
   }, [listsQueues]);
@@ -64,7 +64,7 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
   const view = useView(live, 'directory', isBrowsing || handover || debounced ? colleagueQuery(debounced) : undefined);
   const page = isListing ? view.page : undefined;
   const isCurrent = view.answers(colleagueQuery(search));
-  const targets = findTargets(search, handover, session, page?.agents ?? []);
+  const targets = isListing ? findTargets(search, handover, session, page?.agents ?? []) : [];
 
   function availableActions(): Action[] {
     if (!isWithCaller(agent)) return phone?.state === 'ready' ? ['call'] : [];
@@ -102,7 +102,7 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
     if (key === 'Escape') finish();
     if (key !== 'Enter' || !isListing) return;
     // The first colleague of an earlier search may be the wrong one. A typed number comes first whatever the server finds.
-    if (isCurrent || targets[0]?.target.number) performFirst();
+    if (isCurrent || targets[0]?.kind === 'number') performFirst();
     else enterAtMs.current = Date.now();
   }
 
@@ -134,7 +134,7 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
               {entry.title}
               {entry.agent
                 ? <small><StateBadge agent={entry.agent} /><StateTimer agent={entry.agent} /></small>
-                : <small>{entry.target.queue ? common.queue : phoneTexts.number}</small>}
+                : <small>{entry.kind === 'queue' ? common.queue : entry.kind === 'destination' ? t.externalDestination : phoneTexts.number}</small>}
             </span>
             {availableActions().map((action) => action === 'call'
               ? <Button key={action} icon="phone" label={`${phoneTexts.call}: ${entry.title}`} onClick={() => perform(action, entry)} />

@@ -44,6 +44,12 @@ export const t = defineMessages({
   forwardedFrom: ['Forwarded from', 'Weitergeleitet von', 'Переадресован с номера'],
   unknownNumber: ['Unknown number', 'Unbekannte Nummer', 'Неизвестный номер'],
   answerOnPhone: ['Answer on your phone.', 'Nehmen Sie den Anruf am Telefon an.', 'Ответьте на своём телефоне.'],
+  externalDestination: ['External destination', 'Externes Ziel', 'Внешний адресат'],
+  callerUnverified: [
+    'The caller ID failed verification, and may be forged. Do not rely on the name or number.',
+    'Die Prüfung der Rufnummer ist fehlgeschlagen. Sie kann gefälscht sein. Verlassen Sie sich nicht auf Name oder Nummer.',
+    'Номер звонящего не прошёл проверку и может быть подделан. Не полагайтесь на имя и номер.',
+  ],
   connectingAudio: ['Connecting audio…', 'Audio wird verbunden…', 'Подключение звука…'],
   noActiveCall: ['No active call', 'Kein aktiver Anruf', 'Нет активных звонков'],
   waitingForCall: ['Waiting for a call.', 'Warten auf einen Anruf.', 'Ожидание звонка.'],

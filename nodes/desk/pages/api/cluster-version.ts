@@ -19,3 +19,8 @@ export function hasIntegrationSettings(session: Session): boolean {
 export function hasPlanning(session: Session): boolean {
   return session.cluster_version >= 15;
 }
+
+/** Returns whether the cluster has sites, destinations, toll fraud limits and carrier settings. All need cluster version 16. */
+export function hasTelephonySettings(session: Session): boolean {
+  return session.cluster_version >= 16;
+}

@@ -268,6 +268,7 @@ export interface ActiveAlert {
   value: number;
   threshold: number;
   raised_at_ms: number;
+  emergency_call?: EmergencyCall;
 }
 
 export interface AddDoNotCallRequest {
@@ -345,6 +346,7 @@ export interface Agent {
   calls_out_max: number;
   minutes_out_max: number;
   team: string;
+  site: string;
   ignore_groups: boolean;
   scim?: ScimRecord;
   excluded_queues: string[];
@@ -492,9 +494,10 @@ export interface AlertMeasurement {
   severity: AlertSeverity;
   value: number;
   threshold: number;
+  emergency_call?: EmergencyCall;
 }
 
-export type AlertMetric = 'ALERT_METRIC_UNSPECIFIED' | 'ALERT_METRIC_WAITING_CALLS' | 'ALERT_METRIC_LONGEST_WAIT' | 'ALERT_METRIC_SERVICE_LEVEL' | 'ALERT_METRIC_READY_AGENTS' | 'ALERT_METRIC_TALK_TIME' | 'ALERT_METRIC_WRAP_UP_TIME' | 'ALERT_METRIC_NOT_READY_TIME';
+export type AlertMetric = 'ALERT_METRIC_UNSPECIFIED' | 'ALERT_METRIC_WAITING_CALLS' | 'ALERT_METRIC_LONGEST_WAIT' | 'ALERT_METRIC_SERVICE_LEVEL' | 'ALERT_METRIC_READY_AGENTS' | 'ALERT_METRIC_TALK_TIME' | 'ALERT_METRIC_WRAP_UP_TIME' | 'ALERT_METRIC_NOT_READY_TIME' | 'ALERT_METRIC_EMERGENCY_CALL';
 
 export interface AlertRecord {
   event: AlertEvent;
@@ -505,6 +508,7 @@ export interface AlertRecord {
   value: number;
   threshold: number;
   raised_at_ms: number;
+  emergency_call?: EmergencyCall;
 }
 
 export interface AlertSettings {
@@ -793,6 +797,7 @@ export interface CallRecord {
   surveys: SurveyAnswer[];
   segments_omitted: number;
   recording_missed_reason: string;
+  notices: string[];
 }
 
 export interface CallRecording {
@@ -1077,6 +1082,8 @@ export interface Candidate {
   figure: number;
 }
 
+export type CarrierProfile = 'CARRIER_PROFILE_UNSPECIFIED' | 'CARRIER_PROFILE_TWILIO' | 'CARRIER_PROFILE_TELNYX' | 'CARRIER_PROFILE_SIPGATE';
+
 export interface Category {
   name: string;
   phrases: string[];
@@ -1104,6 +1111,9 @@ export interface Centre {
   outside: Presentation;
   transfer_failed?: Target;
   restrict_transfers: boolean;
+  calls_out_deny: string[];
+  external_call_minutes_max: number;
+  site: string;
   hops_max: number;
   target_ring_seconds: number;
   blind_code: string;
@@ -1395,6 +1405,8 @@ export interface Command {
   return_call?: ReturnCall;
   confirm_time?: ConfirmTime;
   repair_time?: RepairTime;
+  report_emergency_call?: ReportEmergencyCall;
+  report_dropped_headers?: ReportDroppedHeaders;
 }
 
 export interface CommandCompleted {
@@ -2137,6 +2149,12 @@ export interface DeskUpdate {
   notices?: DeskNotices;
 }
 
+export interface Destination {
+  name: string;
+  number: string;
+  sip: string;
+}
+
 export interface DialPermit {
   attempt: number;
   campaign: string;
@@ -2246,6 +2264,8 @@ export interface Document {
   group?: Group;
   inbox?: Inbox;
   saved_reply?: SavedReply;
+  site?: Site;
+  destination?: Destination;
   tenant: string;
   title: string;
   standard_keys: boolean;
@@ -2332,6 +2352,14 @@ export interface EmailSettings {
   acknowledgement: string;
 }
 
+export interface EmergencyCall {
+  call: string;
+  number: string;
+  location: string;
+  callback_number: string;
+  dialled_at_ms: number;
+}
+
 export type EnableWebhookReply = { [key: string]: never };
 
 export interface EnableWebhookRequest {
@@ -2360,6 +2388,7 @@ export interface EndLeg {
   not_dialled: boolean;
   q850_cause: number;
   trunk_refusal: TrunkRefusal;
+  is_handed_back: boolean;
 }
 
 export interface EndLogInRequest {
@@ -2761,6 +2790,8 @@ export interface Forwarding {
   mobile_when: MobileWhen;
   mobile_after_seconds: number;
 }
+
+export type FromUser = 'FROM_USER_UNSPECIFIED' | 'FROM_USER_CALLER_ID' | 'FROM_USER_ACCOUNT';
 
 export type GatewayFault = 'GATEWAY_FAULT_UNSPECIFIED' | 'GATEWAY_FAULT_SPOOL' | 'GATEWAY_FAULT_STORE' | 'GATEWAY_FAULT_TRUNKS' | 'GATEWAY_FAULT_SOCKETS';
 
@@ -3810,6 +3841,8 @@ export interface OfferCall {
   sip_call_id: string;
   forwarded_from: string;
   forwarded_from_withheld: boolean;
+  variables: CallVariable[];
+  is_emergency_callback: boolean;
 }
 
 export interface OfferPermits {
@@ -4336,6 +4369,8 @@ export interface ReferLeg {
   replaces: string;
   with_call: number | string;
   with_leg: number;
+  variables: CallVariable[];
+  trunk_target: string;
 }
 
 export interface RefusedCall {
@@ -4469,12 +4504,27 @@ export interface ReportAlertEmail {
   retry: boolean;
 }
 
+export interface ReportDroppedHeaders {
+  call: number | string;
+  reasons: string[];
+}
+
 export interface ReportEmailResult {
   message: number;
   ask: number;
   to: string;
   state: MailState;
   why: string;
+}
+
+export interface ReportEmergencyCall {
+  call: number | string;
+  agent: string;
+  number: string;
+  site: string;
+  callback_number: string;
+  dialled_at_ms: number;
+  is_standalone: boolean;
 }
 
 export type ReportFrequency = 'REPORT_EVERY_UNSPECIFIED' | 'REPORT_EVERY_DAY' | 'REPORT_EVERY_WEEK';
@@ -4960,6 +5010,7 @@ export interface Session {
   zone: string;
   cluster_version: number;
   queues: { [key: string]: string };
+  destinations: { [key: string]: string };
   text_queues: TextQueue[];
   queue_dispositions: QueueDispositions[];
   has_sms_provider: boolean;
@@ -5141,6 +5192,20 @@ export interface SipTraceEntry {
 }
 
 export type SipTransport = 'SIP_TRANSPORT_UNSPECIFIED' | 'SIP_TRANSPORT_UDP' | 'SIP_TRANSPORT_TCP' | 'SIP_TRANSPORT_TLS';
+
+export interface Site {
+  name: string;
+  street: string;
+  house_number: string;
+  floor: string;
+  room: string;
+  city: string;
+  state: string;
+  postal_code: string;
+  country: string;
+  callback_number: string;
+  notify: string[];
+}
 
 export interface Skill {
   name: string;
@@ -5718,6 +5783,16 @@ export interface Trunk {
   dtmf_mode: DtmfMode;
   inbound_e164: boolean;
   campaign_percent: number;
+  profile: CarrierProfile;
+  from_user: FromUser;
+  preferred_identity: boolean;
+  user_phone: boolean;
+  account_header: string;
+  agent_domain: string;
+  accept_headers: CallVariable[];
+  send_headers: CallVariable[];
+  transfer: TrunkTransfer;
+  accept_refer: boolean;
 }
 
 export interface TrunkHost {
@@ -5735,7 +5810,7 @@ export interface TrunkLogin {
   ha1_sha256: string;
 }
 
-export type TrunkNumberFormat = 'NUMBER_FORM_UNSPECIFIED' | 'NUMBER_FORM_AS_DIALLED' | 'NUMBER_FORM_INTERNATIONAL' | 'NUMBER_FORM_NATIONAL';
+export type TrunkNumberFormat = 'NUMBER_FORM_UNSPECIFIED' | 'NUMBER_FORM_AS_DIALLED' | 'NUMBER_FORM_INTERNATIONAL' | 'NUMBER_FORM_NATIONAL' | 'NUMBER_FORM_INTERNATIONAL_DIGITS';
 
 export type TrunkRefusal = 'TRUNK_REFUSAL_UNSPECIFIED' | 'TRUNK_REFUSAL_LIMIT' | 'TRUNK_REFUSAL_NO_ROUTE';
 
@@ -5743,6 +5818,8 @@ export interface TrunkRegistration {
   aor: string;
   expires_seconds: number;
 }
+
+export type TrunkTransfer = 'TRUNK_TRANSFER_UNSPECIFIED' | 'TRUNK_TRANSFER_BRIDGE' | 'TRUNK_TRANSFER_REFER';
 
 export interface UnmatchedSpeechReport {
   rows: UnmatchedSpeechRow[];

@@ -168,7 +168,7 @@ function notifyIfApplied(reply: ApplyReply, isQuiet: boolean | undefined): Apply
   if (isQuiet || reply.errors.length) return reply;
   notifyDocumentsChanged();
   // The session lists the queues with their display names.
-  if (reply.changes.some(({ kind }) => kind === 'Queue')) dispatchEvent(new Event('queueschange'));
+  if (reply.changes.some(({ kind }) => kind === 'Queue' || kind === 'Destination')) dispatchEvent(new Event('queueschange'));
   return reply;
 }
 

@@ -256,6 +256,41 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Оператор набирает код, затем 1# — начать, 0# — остановить, 2# — пауза, 3# — продолжить.',
   ],
   emergency: ['One per line. Agents can always dial these numbers.', 'Eine pro Zeile. Agenten können diese Nummern immer wählen.', 'По одному в строке. Эти номера операторы могут набрать всегда.'],
+  'agent.site': [
+    'Where the agent works. If not set, the centre’s site applies.',
+    'Wo der Agent arbeitet. Ohne Angabe gilt der Standort des Centers.',
+    'Где работает оператор. Если не задано, действует площадка центра.',
+  ],
+  'centre.site': [
+    'Where agents work unless they have their own site.',
+    'Wo Agenten ohne eigenen Standort arbeiten.',
+    'Где работают операторы, у которых не задана своя площадка.',
+  ],
+  'centre.calls_out_deny': [
+    'One per line: a prefix such as +1900, “premium” for premium-rate and satellite numbers, or “caribbean” for the area codes of +1 outside the US and Canada.',
+    'Eine pro Zeile: eine Vorwahl wie +49900, „premium“ für Mehrwert- und Satellitennummern oder „caribbean“ für +1-Vorwahlen außerhalb der USA und Kanadas.',
+    'По одному в строке: префикс, например +7809, «premium» для платных и спутниковых номеров или «caribbean» для кодов +1 вне США и Канады.',
+  ],
+  'site.country': [
+    'A code such as US.',
+    'Ein Code wie DE.',
+    'Код страны, например RU.',
+  ],
+  'site.callback_number': [
+    'The number that your carrier has registered for this address. For an hour after an emergency call, it rings that agent, so customers should not use it.',
+    'Die Nummer, die Ihr Anbieter für diese Adresse registriert hat. Nach einem Notruf führt sie eine Stunde lang zu diesem Agenten. Kunden sollten sie daher nicht nutzen.',
+    'Номер, который провайдер зарегистрировал на этот адрес. В течение часа после экстренного вызова он ведёт к этому оператору, поэтому не давайте его клиентам.',
+  ],
+  'destination.number': [
+    'Enter either a phone number or a SIP URI. Every agent may call it, without a dialling permission.',
+    'Geben Sie entweder eine Rufnummer oder eine SIP-URI an. Jeder Agent darf sie ohne Wahlberechtigung anrufen.',
+    'Укажите либо номер, либо SIP URI. Звонить на него может любой оператор без отдельного разрешения.',
+  ],
+  'trunk.profile': [
+    'Adds the settings that this carrier requires. Leave it unset for any other carrier.',
+    'Ergänzt die Einstellungen, die dieser Anbieter verlangt. Für andere Anbieter leer lassen.',
+    'Добавляет настройки, которых требует этот провайдер. Для других провайдеров не задавайте.',
+  ],
   'number.priority': ['1 is served first, 9 last.', '1 wird zuerst bedient, 9 zuletzt.', '1 обслуживается первым, 9 — последним.'],
   'caller.priority': ['1 is served first, 9 last.', '1 wird zuerst bedient, 9 zuletzt.', '1 обслуживается первым, 9 — последним.'],
   'route.queue': ['The queue in which the calls wait.', 'Die Warteschlange, in der die Anrufe warten.', 'Очередь, в которой ждут звонки.'],

@@ -1,10 +1,12 @@
 // Renders the form fields of any document kind or nested mapping from the schema.
 import type { VNode } from 'preact';
 import { useContext } from 'preact/hooks';
+import { AppContext } from '../shell/app-context.ts';
 import { ListEditor, MappingEditor } from './collection-editors.tsx';
 import { DatesEditor } from './dates-editor.tsx';
 import { ErrorsContext, type EditorProps } from './editor-parts.tsx';
 import { WeeklyHoursEditor } from './hours-editor.tsx';
+import { offeredFields } from './offered-fields.ts';
 import { QueueChannelsContext } from './reference-picker.tsx';
 import { RouteEditor } from './route-editor.tsx';
 import { BooleanEditor, EnumEditor, RecordingPolicyEditor, ReferenceEditor, TextEditor } from './scalar-editors.tsx';
@@ -37,7 +39,9 @@ interface SchemaFieldsProps<Mapping extends ConfigMapping> {
 }
 
 export function SchemaFields<Mapping extends ConfigMapping>({ section, value, onChange, errors = new Map(), path = '', only, omit }: SchemaFieldsProps<Mapping>): VNode {
-  const fields = (only ? only.flatMap((key) => findField(section, key) ?? []) : fieldsOf(section)).filter((field) => !omit?.includes(field.key));
+  const wanted = (only ? only.flatMap((key) => findField(section, key) ?? []) : fieldsOf(section)).filter((field) => !omit?.includes(field.key));
+  // Most dialogs are rendered outside the application's context.
+  const fields = offeredFields(wanted, useContext(AppContext)?.session);
   const channels = useContext(QueueChannelsContext);
   return (
     <ErrorsContext.Provider value={errors}>

@@ -1,4 +1,5 @@
 // Finds what matches the text in Quick find. The server searches every list that can be long, within the user's permissions.
+import { isPageOffered } from '../admin/offered-pages.ts';
 import { pageSummaries, pageTitles } from '../admin/titles.ts';
 import { ApiError, can, rpc } from '../api/client.ts';
 import { searchTerms, type LiveQuery, type ViewPage } from '../api/live-view.ts';
@@ -69,8 +70,7 @@ function useMatches(table: LiveQuery['table'], search: string): { page: ViewPage
 }
 
 function findPages(session: Session, sections: Section[], search: string): ComboboxOption[] {
-  // Only the default tenant has trunks.
-  const settings = canConfigure(session) ? Object.keys(pageSummaries).filter((id) => id !== 'trunks' || !session.tenant) : [];
+  const settings = canConfigure(session) ? Object.keys(pageSummaries).filter((id) => isPageOffered(id, session)) : [];
   const pages = [
     ...sections.map(({ id }) => option(routeTo([id]), sectionTitles[id], t.page)),
     ...settings.map((id) => option(routeTo(['configuration', id]), labelOf(pageTitles, id), sectionTitles.configuration)),

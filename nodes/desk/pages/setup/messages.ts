@@ -71,6 +71,17 @@ export const t = defineMessages({
 
   defaultTrunk: ['Carrier', 'Telefonanbieter', 'Провайдер'],
   authentication: ['How your carrier identifies you', 'Wie Ihr Anbieter Sie erkennt', 'Как провайдер вас опознаёт'],
+  otherRealm: [
+    (realm: string) => `Your carrier asks for a login in the realm “${realm}”.`,
+    (realm: string) => `Ihr Anbieter verlangt eine Anmeldung im Realm „${realm}“.`,
+    (realm: string) => `Провайдер требует входа с realm «${realm}».`,
+  ],
+  useRealm: ['Use this realm', 'Diesen Realm verwenden', 'Использовать этот realm'],
+  passwordAgain: [
+    'Enter the password again, because the saved one works only in the previous realm.',
+    'Geben Sie das Passwort erneut ein, denn das gespeicherte gilt nur im bisherigen Realm.',
+    'Введите пароль ещё раз: сохранённый действует только с прежним realm.',
+  ],
   byAddress: ['IP authentication: you have no password', 'IP-Authentifizierung: Sie haben kein Passwort', 'По IP-адресу: пароля у вас нет'],
   byRegistration: ['Registration: you have a username and a password', 'Registrierung: Sie haben Benutzername und Passwort', 'Регистрация: у вас есть логин и пароль'],
   giveAddresses: ['Ask your carrier to send calls to:', 'Bitten Sie Ihren Anbieter, Anrufe hierhin zu senden:', 'Попросите провайдера направлять звонки на:'],

@@ -8,6 +8,7 @@ import { loadDocument } from '../config/documents.ts';
 import { InputFrame } from '../config/editor-parts.tsx';
 import { fieldLabel } from '../config/labels.ts';
 import { t as editorText } from '../config/messages.ts';
+import { newCentre, withUsualDenyList } from '../config/new-centre.ts';
 import { countries } from '../config/scalar-editors.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { asList, asMapping, asText, withKey, type ConfigDocument } from '../config/values.ts';
@@ -31,15 +32,16 @@ const TITLE_CHARS_MAX = 100;
 export function LocationStep({ setup, onNext }: StepProps): VNode {
   const { session, refreshSession } = useApp();
   const editor = useStepEditor('Centre', setup.centre, {
-    initial: { name: session.tenant || 'main', language, restrict_transfers: true },
-    suggest: (centre) => ({ country: new Intl.Locale(locale).region, zone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...centre }),
+    initial: { ...newCentre(session), language },
+    suggest: (centre) => withUsualDenyList(setup.centre, centre, { country: new Intl.Locale(locale).region, zone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...centre }),
     validate: (centre) => new Map(['country', 'zone'].filter((key) => !centre[key]).map((key) => [key, editorText.required])),
     // The session contains the time zone.
     onSaved: () => withErrorToast(refreshSession),
   });
   const country = asText(editor.draft.country);
   function choose(key: string, value: string): void {
-    editor.setDraft({ ...editor.draft, [key]: value, ...key === 'country' && { zone: proposedZone(value, asText(editor.draft.zone)) } });
+    const centre = { ...editor.draft, [key]: value, ...key === 'country' && { zone: proposedZone(value, asText(editor.draft.zone)) } };
+    editor.setDraft(withUsualDenyList(editor.stored, editor.draft, centre));
   }
   const choices = useMemo((): [key: string, help: string, options: Choices][] => [
     ['country', t.countryHelp, countries().sort((one, other) => one[1].localeCompare(other[1], locale))],

@@ -30,3 +30,19 @@ export function withUsualLogin(before: ConfigDocument, after: ConfigDocument): C
   };
   return { ...after, login: follow('login', 'realm', usualRealm), registration: follow('registration', 'aor', usualAddressOfRecord) };
 }
+
+/** Returns the realm in which the registrar has asked for a login, if a trunk's health error names one. */
+export function requestedRealm(error: string): string | undefined {
+  return /asks for a login in the realm `(.+?)`, which the trunk does not have/.exec(error)?.[1];
+}
+
+/** Changes the realm, and drops the password's hashes, which are valid only in the old one. */
+export function withRealm(trunk: ConfigDocument, realm: string): ConfigDocument {
+  return { ...trunk, login: withKey(withKey({ ...asMapping(trunk.login), realm }, 'ha1_md5', undefined), 'ha1_sha256', undefined) };
+}
+
+/** Returns whether the password must be entered again, because the stored hashes belong to another realm. */
+export function needsPasswordAgain(stored: ConfigDocument | undefined, draft: ConfigDocument): boolean {
+  const [before, after] = [asMapping(stored?.login), asMapping(draft.login)];
+  return Boolean(before.realm && after.realm) && before.realm !== after.realm && !after.password;
+}

@@ -5,13 +5,14 @@ import { rpc } from '../api/client.ts';
 import { t as editorText } from '../config/messages.ts';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
+import { useDependencies } from '../health/dependency-state.tsx';
 import { TrunkState } from '../health/trunk-state.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { t } from './messages.ts';
 import { StepForm, useStepEditor, type StepProps } from './step-form.tsx';
-import { firstHost, withFirstHost, withRegistration, withUsualLogin } from './trunk-fields.ts';
+import { firstHost, needsPasswordAgain, requestedRealm, withFirstHost, withRealm, withRegistration, withUsualLogin } from './trunk-fields.ts';
 
 export function TrunkStep(props: StepProps): VNode {
   if (!useApp().session.tenant) return <TrunkForm {...props} />;
@@ -29,7 +30,12 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
   const editor = useStepEditor('Trunk', setup.trunk, {
     initial: { title: t.defaultTrunk },
     onSaved: onChanged,
-    validate: (trunk) => new Map(!firstHost(trunk).host && (trunk.registration || !trunk.addresses) ? [['hosts[0].host', editorText.required]] : []),
+    validate(trunk) {
+      const problems = new Map<string, string>();
+      if (!firstHost(trunk).host && (trunk.registration || !trunk.addresses)) problems.set('hosts[0].host', editorText.required);
+      if (needsPasswordAgain(setup.trunk, trunk)) problems.set('login.password', t.passwordAgain);
+      return problems;
+    },
   });
   const { draft, stored, errors } = editor;
   const change = (trunk: ConfigDocument): void => editor.setDraft(withUsualLogin(draft, trunk));
@@ -41,8 +47,10 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
     <>
       {asList(stored?.addresses).some((network) => asText(network).endsWith('/0')) && <p class="warning-box">{t.acceptsEveryone}</p>}
       {stored && <TrunkState trunk={stored} />}
+      {stored && registers && <RealmOffer stored={stored} draft={draft} onChange={change} />}
       <StepForm editor={editor} action={isSaved ? editorText.continue : t.saveAndCheck} onSaved={() => isSaved && onNext()}>
         <IdentityFields editor={editor} />
+        <SchemaFields section="Trunk" only={['profile']} value={draft} errors={errors} onChange={change} />
         <fieldset class="config-group">
           <legend>{t.authentication}</legend>
           {[false, true].map((isOn) => (
@@ -61,4 +69,18 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
       </StepForm>
     </>
   );
+}
+
+/** Offers the realm in which the carrier has asked for a login, and then asks for the password. */
+function RealmOffer({ stored, draft, onChange }: { stored: ConfigDocument, draft: ConfigDocument, onChange: (trunk: ConfigDocument) => void }): VNode | null {
+  const status = useDependencies().data?.find(({ kind, name }) => kind === 'trunk' && name === stored.name);
+  const realm = requestedRealm(status?.error ?? '');
+  if (!realm) return null;
+  if (realm === asMapping(draft.login).realm) return needsPasswordAgain(stored, draft) ? <p class="info-box" role="status">{t.passwordAgain}</p> : null;
+
+  function accept(chosen: string): void {
+    onChange(withRealm(draft, chosen));
+    document.querySelector<HTMLElement>('.setup-step input[type="password"]')?.focus();
+  }
+  return <p class="warning-box" role="status"><span>{t.otherRealm(realm)}</span><Button onClick={() => accept(realm)}>{t.useRealm}</Button></p>;
 }

@@ -22,6 +22,7 @@ import { AgentStatus, agentMenuItems } from './agent-table.tsx';
 import { canStaff, useAssignments } from './assignments.ts';
 import { CallTable } from './call-table.tsx';
 import { ConversationTable } from './conversation-table.tsx';
+import { EmergencyCalls } from './emergency-calls.tsx';
 import { BackLink, QueueLink } from './links.tsx';
 import { CardHeading, NO_FILTER, RowMenu, titleOf, useLiveCard } from './live-table.tsx';
 import { t as supervisorTexts } from './messages.ts';
@@ -58,6 +59,7 @@ export function AgentPage({ name }: { name: string }): VNode {
         <p class="supervisor-status"><AgentStatus agent={agent} /> {agent.state !== 'logged-out' && <Timer sinceMs={activitySinceMs(agent, page.callsById)} />}</p>
         {canSupervise(app.session) && <MenuButton label={`${common.actions}: ${titleOf(agent)}`} items={() => agentMenuItems(app, agent, page.callsById)}>{common.actions}</MenuButton>}
       </header>
+      <EmergencyCalls agent={name} />
       <AgentToday agent={name} hasText={worksWithText(agent)} />
       {agent.calls.length > 0 && <CallTable title={t.currentCalls} scope={{ keys: agent.calls }} filter={NO_FILTER} />}
       {worksWithText(agent) && <ConversationTable agent={name} />}

@@ -1,30 +1,29 @@
 // Shows the active alerts above every page. Each links to its queue or agent.
 import type { VNode } from 'preact';
-import { useLayoutEffect, useReducer, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useReducer, useState } from 'preact/hooks';
+import { rpc } from '../api/client.ts';
+import { hasTelephonySettings } from '../api/cluster-version.ts';
 import { ALL_QUEUES, type LiveQuery } from '../api/live-view.ts';
-import { useLiveState } from '../shell/app-context.ts';
+import type { ActiveAlert } from '../api/types.ts';
+import { useApp, useLiveState } from '../shell/app-context.ts';
 import { useOpenView } from '../shell/live-views.ts';
 import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { formatNumber } from '../ui/format.ts';
+import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { useServerTime } from '../ui/timer.tsx';
 import { describeBreach, t } from './alert-messages.ts';
 import { useBrowserAlertSettings } from './alert-settings.ts';
 import { AlertTracker } from './alert-tracker.ts';
 import { useAlerts } from './alerts.ts';
+import { shareEmergencyCalls, type Alert } from './emergency-calls.tsx';
 import { SeverityIcon } from './severity-icon.tsx';
-import type { Breach } from './thresholds.ts';
-
-interface Alert extends Breach {
-  key: string;
-  /** The display name of the queue or agent. */
-  subject: string;
-  href: string;
-}
+import { breachesOf, byUrgency, type Breach } from './thresholds.ts';
 
 const SHOWN_MAX = 3;
 /** The most agents that are received for each severity, longest first. The others are only counted. */
 const AGENTS_MAX = 50;
+const EMERGENCY_REFRESH_MS = 5000;
 
 export default function AlertBanner(): VNode {
   const [settings, nowMs] = [useBrowserAlertSettings(), useServerTime()];
@@ -35,6 +34,8 @@ export default function AlertBanner(): VNode {
     const fresh = tracker.update(alerts, nowMs);
     if (settings.notify && fresh.length) notify(fresh);
   });
+  useEffect(() => shareEmergencyCalls(alerts));
+  useEffect(() => () => shareEmergencyCalls([]), []);
   const visible = alerts.filter((alert) => !tracker.isDismissed(alert));
   const moreCount = Math.max(0, visible.length - SHOWN_MAX) + unlistedCount;
   const dismiss = (dismissed: Alert[]): void => {
@@ -59,7 +60,7 @@ export default function AlertBanner(): VNode {
   );
 }
 
-/** Returns the alerts with the critical ones first, and the number of agents that were left out. */
+/** Returns the alerts with the most urgent first, and the number of agents that were left out. */
 function useActiveAlerts(): { alerts: Alert[], unlistedCount: number } {
   const [live, source] = [useLiveState(), useAlerts()];
   const agentQuery = (severity: 1 | 2): LiveQuery => ({
@@ -69,17 +70,33 @@ function useActiveAlerts(): { alerts: Alert[], unlistedCount: number } {
   const all = useOpenView(live, 'agent-alerts', source.isEnabled ? agentQuery(1) : undefined).page;
   // Many long breaks must not hide a critical wrap-up, which is shorter.
   const critical = useOpenView(live, 'critical-agent-alerts', all && all.total > AGENTS_MAX ? agentQuery(2) : undefined).page;
+  const emergencies = usePolledEmergencies((critical?.total ?? 0) > AGENTS_MAX);
 
   const pages = [all, critical].filter((page) => page !== undefined);
   const agents = new Map(pages.flatMap((page) => page.agents).map((agent) => [agent.name, agent]));
   const calls = new Map(pages.flatMap((page) => [...page.callsById]));
   const alertsOf = (page: string, { name, title }: { name: string, title: string }, breaches: Breach[]): Alert[] => (
-    breaches.map((breach) => ({ ...breach, key: `${breach.metric} ${name}`, subject: title || name, href: routeTo(['supervisor', page, name]) })));
+    breaches.map((breach) => ({ ...breach, key: alertKey(breach, name), subject: title || name, href: routeTo(['supervisor', page, name]) })));
   const alerts = [
     ...queues.flatMap((queue) => alertsOf('queues', queue, source.ofQueue(queue))),
     ...[...agents.values()].flatMap((agent) => alertsOf('agents', agent, source.ofAgent(agent, calls))),
+    ...emergencies.filter(({ agent }) => !agents.has(agent))
+      .flatMap((alert) => alertsOf('agents', { name: alert.agent, title: live.titles.of(alert.agent) }, breachesOf({ alerts: [alert] }))),
   ];
-  return { alerts: alerts.sort((left, right) => right.severity - left.severity), unlistedCount: Math.max(0, (all?.total ?? 0) - agents.size) };
+  return { alerts: alerts.sort(byUrgency), unlistedCount: Math.max(0, (all?.total ?? 0) - agents.size) };
+}
+
+/** Polls for emergency calls while there are more critical agents than the live view holds, because it may then leave out the caller. */
+function usePolledEmergencies(isViewFull: boolean): ActiveAlert[] {
+  const isEnabled = hasTelephonySettings(useApp().session) && isViewFull;
+  const query = useQuery(async () => isEnabled ? (await rpc('Alerts/ListAlerts')).alerts : [], [isEnabled]);
+  useRefresh({ ...query, isLoading: query.isLoading || !isEnabled }, EMERGENCY_REFRESH_MS);
+  return query.data?.filter(({ metric }) => metric === 'ALERT_METRIC_EMERGENCY_CALL') ?? [];
+}
+
+/** Each emergency call has its own key, so that dismissing one does not hide the agent's next. */
+function alertKey({ metric, emergencyCall }: Breach, subject: string): string {
+  return emergencyCall ? `${metric} ${subject} ${emergencyCall.call}` : `${metric} ${subject}`;
 }
 
 function describe(alert: Alert): string {

@@ -1,4 +1,5 @@
 // The texts of the alert banner and of marked values.
+import type { EmergencyCall } from '../api/types.ts';
 import { defineMessages } from '../i18n.ts';
 import { formatNumber } from '../ui/format.ts';
 import type { Breach } from './thresholds.ts';
@@ -11,6 +12,12 @@ export const t = defineMessages({
   dismissAll: ['Dismiss all', 'Alle ausblenden', 'Скрыть все'],
   more: [(count: string) => `${count} more`, (count: string) => `${count} weitere`, (count: string) => `Ещё ${count}`],
   noAgents: ['no agent is ready', 'kein Agent ist bereit', 'нет готовых операторов'],
+  emergencyCalls: ['Emergency calls in the last hour', 'Notrufe der letzten Stunde', 'Экстренные вызовы за последний час'],
+  emergencyCall: ['emergency call', 'Notruf', 'экстренный вызов'],
+  emergencyCallTo: [(number: string) => `emergency call to ${number}`, (number: string) => `Notruf an ${number}`, (number: string) => `экстренный вызов на ${number}`],
+  location: [(address: string) => `location: ${address}`, (address: string) => `Standort: ${address}`, (address: string) => `адрес: ${address}`],
+  noLocation: ['location unknown', 'Standort unbekannt', 'адрес неизвестен'],
+  callbackNumber: [(number: string) => `callback number: ${number}`, (number: string) => `Rückrufnummer: ${number}`, (number: string) => `обратный номер: ${number}`],
 });
 
 /** The text of each alert. `#` stands for the threshold. */
@@ -24,6 +31,11 @@ export const alertTexts = defineMessages({
   break: ['on a break for over # min', 'seit über # min in Pause', 'на перерыве дольше # мин'],
 });
 
-export function describeBreach({ metric, threshold }: Breach): string {
+export function describeBreach({ metric, threshold, emergencyCall }: Breach): string {
+  if (metric === 'emergency') return emergencyCall ? describeEmergencyCall(emergencyCall) : t.emergencyCall;
   return metric === 'ready' && threshold <= 1 ? t.noAgents : alertTexts[metric].replace('#', formatNumber(threshold));
+}
+
+function describeEmergencyCall({ number, location, callback_number: callbackNumber }: EmergencyCall): string {
+  return [t.emergencyCallTo(number), location ? t.location(location) : t.noLocation, callbackNumber && t.callbackNumber(callbackNumber)].filter(Boolean).join(' · ');
 }

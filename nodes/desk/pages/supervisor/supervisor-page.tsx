@@ -20,6 +20,7 @@ import { useAlerts } from './alerts.ts';
 import { BusinessHours, untilField } from './business-hours.tsx';
 import { CallTable } from './call-table.tsx';
 import { ConversationTable } from './conversation-table.tsx';
+import { EmergencyCalls } from './emergency-calls.tsx';
 import { t } from './messages.ts';
 import { OtherQueueAlerts } from './other-queue-alerts.tsx';
 import { QueuePage } from './queue-page.tsx';
@@ -58,6 +59,7 @@ function Overview(): VNode {
         <AlertSettingsButton />
         {can(session, 'Desk/SetNotice') && <Button icon="talk" onClick={sendBroadcast}>{t.broadcast}</Button>}
       </header>
+      <EmergencyCalls />
       <Summary />
       <OtherQueueAlerts />
       <QueueTable filter={filter} />

@@ -1,5 +1,5 @@
 // Alert thresholds in the units of the forms, and their conversion from and to the API.
-import type { AlertMetric, AlertSettings, AlertThreshold } from '../api/types.ts';
+import type { AlertMetric, AlertSettings, AlertThreshold, EmergencyCall } from '../api/types.ts';
 
 /** 0 is normal, 1 is a warning and 2 is critical. */
 export type Severity = 0 | 1 | 2;
@@ -27,12 +27,13 @@ type ApiThresholds = Partial<Record<(typeof API_METRICS)[Metric][1], AlertThresh
 export const ALL_METRICS = Object.keys(API_METRICS) as readonly Metric[];
 export const QUEUE_METRICS: readonly Metric[] = ['waiting', 'longest', 'level', 'ready'];
 
-/** A value that is beyond its threshold. */
+/** A value that is beyond its threshold, or an emergency call. */
 export interface Breach {
-  metric: Metric;
+  metric: Metric | 'emergency';
   severity: Severity;
-  /** The level that the value has reached. */
+  /** The level that the value has reached. It is 0 for an emergency call, which has no threshold. */
   threshold: number;
+  emergencyCall?: EmergencyCall;
 }
 
 /** Returns the highest severity among the breaches, or among those of one metric. */
@@ -41,9 +42,20 @@ export function worstSeverity(breaches: readonly Breach[], metric?: Metric): Sev
 }
 
 /** Converts the alerts of a live row. */
-export function breachesOf(row: { alerts: readonly { metric: AlertMetric, severity: string, threshold: number }[] }): Breach[] {
-  return row.alerts.flatMap((alert) => ALL_METRICS.filter((metric) => API_METRICS[metric][0] === alert.metric).map((metric): Breach => (
-    { metric, severity: alert.severity === 'ALERT_SEVERITY_CRITICAL' ? 2 : 1, threshold: inFormUnits(metric, alert.threshold) })));
+export function breachesOf(row: { alerts: readonly { metric: AlertMetric, severity: string, threshold: number, emergency_call?: EmergencyCall }[] }): Breach[] {
+  return row.alerts.flatMap((alert): Breach[] => {
+    if (alert.metric === 'ALERT_METRIC_EMERGENCY_CALL') return [{ metric: 'emergency', severity: 2, threshold: 0, emergencyCall: alert.emergency_call }];
+
+    const metric = ALL_METRICS.find((known) => API_METRICS[known][0] === alert.metric);
+    return metric ? [{ metric, severity: alert.severity === 'ALERT_SEVERITY_CRITICAL' ? 2 : 1, threshold: inFormUnits(metric, alert.threshold) }] : [];
+  });
+}
+
+/** Sorts emergency calls first, the newest at the top, and then the critical alerts. */
+export function byUrgency(left: Breach, right: Breach): number {
+  const isEmergency = ({ metric }: Breach): number => Number(metric === 'emergency');
+  const dialledAtMs = ({ emergencyCall }: Breach): number => emergencyCall?.dialled_at_ms ?? 0;
+  return isEmergency(right) - isEmergency(left) || dialledAtMs(right) - dialledAtMs(left) || right.severity - left.severity;
 }
 
 export function thresholdsFromApi(settings: ApiThresholds | undefined): Thresholds {

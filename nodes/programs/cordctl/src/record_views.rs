@@ -9,9 +9,10 @@ use std::collections::BTreeMap;
 use proto::v1::{
     AgentRecord, AlertRecord, AttemptStage, AuditRecord, CallEventRecord, CallOutcome, CallPart,
     CallRecord, CallSegment, CallVariable, CampaignAttemptRecord, Candidate, DecisionRecord,
-    DispositionRecord, DoNotCallRecord, Exclusion, IntervalRecord, MailRecord, MediaQualityRecord,
-    RecognitionOutcome, Record, RecordingRecord, RecordingSpan, RtpStatistics, SmsRequestRecord,
-    StepRecord, SurveyAnswer, TransferRecord, Utterance, VoicemailRecord, record::Kind,
+    DispositionRecord, DoNotCallRecord, EmergencyCall, Exclusion, IntervalRecord, MailRecord,
+    MediaQualityRecord, RecognitionOutcome, Record, RecordingRecord, RecordingSpan, RtpStatistics,
+    SmsRequestRecord, StepRecord, SurveyAnswer, TransferRecord, Utterance, VoicemailRecord,
+    record::Kind,
 };
 
 use crate::{
@@ -45,7 +46,7 @@ impl_to_json! { CallRecord as it =>
     closed_by: Nullable, team: Nullable, region: Nullable, skills: Nullable, parts, steps,
     kept = variables(&it.kept), language: Nullable, sip_call_id: Nullable,
     direction: Nullable = it.direction().word(), segments, segments_omitted,
-    recording_missed_reason: Nullable, surveys, requested_by: OmitEmpty,
+    recording_missed_reason: Nullable, surveys, requested_by: OmitEmpty, notices: OmitEmpty,
 }
 
 impl_to_json! { StepRecord =>
@@ -115,7 +116,10 @@ impl_to_json! { DoNotCallRecord => call: Hex, number, source, campaign: Nullable
 impl_to_json! { AlertRecord as it =>
     event = it.event().word(), metric = it.metric().word(), severity = it.severity().word(),
     queue: Nullable, agent: Nullable, value, threshold, raised_at_ms,
+    emergency_call: OmitEmpty = it.emergency_call.as_deref(),
 }
+
+impl_to_json! { EmergencyCall => call, number, location: Nullable, callback_number, dialled_at_ms }
 
 impl_to_json! { RtpStatistics as it =>
     packets, lost = it.told.then_some(it.lost), jitter_ms = it.told.then_some(it.jitter_ms),

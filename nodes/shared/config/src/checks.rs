@@ -95,6 +95,7 @@ pub(crate) fn find_warnings(
     warnings.extend(early.regulations);
     warnings.extend(caller_id_ownership::find_warnings(change, author));
     warnings.extend(transfer_permissions::find_warnings(change));
+    warnings.extend(transfer_permissions::toll_fraud_warnings(change));
     warnings.extend(mandatory_recording::find_warnings(change));
     warnings.extend(early.extensions);
     warnings.extend(early.collisions);

@@ -20,6 +20,12 @@ pub(super) struct SipUserAgent {
     pub(super) has_strict_dialogs: bool,
     /// The status code for responses to OPTIONS.
     pub(super) options_status: u16,
+    /// The status code for responses to REFER.
+    pub(super) refer_status: u16,
+    /// Decides which new INVITE requests get 403.
+    pub(super) is_acceptable: fn(&str) -> bool,
+    /// Header lines for the response that accepts a registration.
+    pub(super) registration_headers: String,
     /// Number of OPTIONS requests received.
     pub(super) options_received: u32,
     /// If set, incoming calls and registrations must authenticate.
@@ -88,6 +94,9 @@ impl SipUserAgent {
             telephone_events: true,
             has_strict_dialogs: false,
             options_status,
+            refer_status: 202,
+            is_acceptable: |_| true,
+            registration_headers: String::new(),
             options_received,
             registrar,
             passwords: BTreeMap::new(),
@@ -112,6 +121,15 @@ impl SipUserAgent {
         extra_headers: &str,
     ) -> String {
         let id = self.new_dialog(gateway, number, caller, extra_headers);
+        self.invite(&id);
+        id
+    }
+
+    pub(super) fn call_from(&mut self, gateway: SocketAddr, number: &str, uri: &str) -> String {
+        let id = self.new_dialog(gateway, number, sip_parsing::user(uri), "");
+        if let Some(dialog) = self.calls.get_mut(&id) {
+            dialog.local = format!("<{uri}>;tag=t{}", dialog.call.order);
+        }
         self.invite(&id);
         id
     }
@@ -181,6 +199,7 @@ impl SipUserAgent {
                 requests: Vec::new(),
                 notifications: Vec::new(),
                 infos: Vec::new(),
+                referrals: Vec::new(),
                 acknowledged_infos: 0,
                 text: String::new(),
                 target: gateway,
@@ -337,6 +356,13 @@ impl SipUserAgent {
             Some(status) => self.handle_response(&id, status, &message, text),
             None if matches!(message.method(), "INVITE" | "REGISTER")
                 && self.challenge_if_needed(&message, from) => {}
+            None if message.method() == "INVITE"
+                && !self.calls.contains_key(&id)
+                && !(self.is_acceptable)(text) =>
+            {
+                let headers = message.response_headers("door");
+                self.outbox.send(from, sip_parsing::message("SIP/2.0 403 No", &headers, "", ""));
+            }
             None if message.method() == "REGISTER" => self.handle_register(&message, from),
             None if message.method() == "INVITE"
                 && !self.calls.contains_key(&id)
@@ -376,7 +402,8 @@ impl SipUserAgent {
             registrar.bind(contact, expires);
         }
         let header_lines = message.response_headers("door")
-            + &format!("Contact: {contact}\r\nExpires: {expires}\r\n");
+            + &format!("Contact: {contact}\r\nExpires: {expires}\r\n")
+            + &self.registration_headers;
         self.outbox.send(from, sip_parsing::message("SIP/2.0 200 OK", &header_lines, "", ""));
     }
 
@@ -407,6 +434,7 @@ impl SipUserAgent {
                 requests: vec!["INVITE".to_owned()],
                 notifications: Vec::new(),
                 infos: Vec::new(),
+                referrals: Vec::new(),
                 acknowledged_infos: 0,
                 text: text.to_owned(),
                 target: to,
@@ -511,6 +539,8 @@ impl SipUserAgent {
                 dialog.call.notifications.push(message.body.trim().to_owned());
             } else if method == "INFO" {
                 dialog.call.infos.push(message.body.trim().to_owned());
+            } else if method == "REFER" {
+                dialog.call.referrals.push(message.header("Refer-To").to_owned());
             }
         }
         let header_lines = message.response_headers(&format!("u{}", dialog.call.order));
@@ -569,6 +599,10 @@ impl SipUserAgent {
                 }
                 self.outbox.send(from, plain);
                 self.outbox.cancel_call(id);
+            }
+            "REFER" => {
+                let start = format!("SIP/2.0 {} So", self.refer_status);
+                self.outbox.send(from, sip_parsing::message(&start, &header_lines, "", ""));
             }
             _ => self.outbox.send(from, plain),
         }

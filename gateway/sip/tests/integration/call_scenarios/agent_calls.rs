@@ -182,11 +182,15 @@ fn only_trunks_can_call_before_cluster_version_8() {
 
 #[test]
 fn emergency_call_from_registered_phone_needs_no_credentials() {
-    let mut harness = harness_from(udp(PHONE));
-    harness.receive(&phone_invite("sip:112@192.0.2.1", 1, ""));
-    let (leg, number, agent) = expect_call(&mut harness);
-    assert_eq!((leg.tenant, number.as_str(), agent.as_deref()), (2, "112", Some("bob")));
-    expect_challenge(&mut harness_from(udp(UNKNOWN_SOURCE)), "sip:112@192.0.2.1");
+    for uri in ["sip:112@192.0.2.1", "urn:service:sos", "urn:service:SOS.fire"] {
+        let mut harness = harness_from(udp(PHONE));
+        harness.receive(
+            &phone_invite(uri, 1, "").replace("<sip:5000@192.0.2.1>", &format!("<{uri}>")),
+        );
+        let (leg, number, agent) = expect_call(&mut harness);
+        assert_eq!((leg.tenant, number.as_str(), agent.as_deref()), (2, "112", Some("bob")));
+        expect_challenge(&mut harness_from(udp(UNKNOWN_SOURCE)), uri);
+    }
 }
 
 #[test]
@@ -267,7 +271,6 @@ fn authenticated_phone_picks_up_call_with_replaces() {
                 .replace(";x", ";from-tag"),
             Some(leg),
         ),
-        (NUMBER, foreign.clone(), None),
         ("sip:112@192.0.2.1", replaces.clone(), None),
     ] {
         let mut harness = harness_from(udp(PHONE));
@@ -275,13 +278,17 @@ fn authenticated_phone_picks_up_call_with_replaces() {
         harness.receive(&phone_invite(uri, 2, &(credentials + &extra_headers)));
         assert_eq!(replaced_leg(&mut harness), expected, "{uri} {extra_headers}");
     }
-    // A trunk cannot replace a call. Its Replaces header is ignored, or the INVITE gets 420 if it
-    // also has `Require: replaces`.
+    // A trunk cannot replace a call. Its INVITE gets 481, or 420 if it also has `Require: replaces`.
     let mut trunk = harness_from(udp("192.0.2.77:5060"));
     trunk.receive(&phone_invite(NUMBER, 1, &replaces));
-    assert_eq!(replaced_leg(&mut trunk), None);
+    trunk.expect_sent("SIP/2.0 481");
     trunk.receive(&phone_invite(NUMBER, 2, &format!("{replaces}Require: replaces\n")));
     assert_eq!(field(&trunk.expect_sent("SIP/2.0 420"), "Unsupported"), "replaces");
+    let mut phone = harness_from(udp(PHONE));
+    let credentials = invite_credentials("bob", "secret", &fresh_nonce());
+    phone.receive(&phone_invite(NUMBER, 2, &(credentials + &foreign)));
+    phone.expect_sent("SIP/2.0 481");
+
     let mut harness = harness_from(udp(PHONE));
     harness.receive(&phone_invite(
         NUMBER,

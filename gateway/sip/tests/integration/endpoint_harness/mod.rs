@@ -47,6 +47,9 @@ impl DidAndAuthLookup for MockDidAndAuthLookup {
     fn is_emergency(&self, number: &str) -> bool {
         number == "112"
     }
+    fn default_emergency_number(&self) -> Option<String> {
+        Some("112".to_owned())
+    }
     fn srtp(&self, source: IpAddr, caller: &str) -> SrtpPolicy {
         match source {
             _ if caller == "alice" => SrtpPolicy::Required,

@@ -28,13 +28,20 @@ impl AlertOutboxes {
         if self.0.len() >= ALERT_RECIPIENTS_MAX && !self.0.contains_key(&to) {
             return;
         }
-        let next = self.0.entry(to).or_default().next.get_or_insert_default();
+        let outbox = self.0.entry(to).or_default();
+        if is_urgent(&line) && outbox.sending.is_none() {
+            outbox.due_ms = line.at_ms;
+        }
+        let next = outbox.next.get_or_insert_default();
         next.lines.push(line);
         if next.lines.len() > ALERT_EMAIL_LINES_MAX {
             // Many long breaks must not crowd out a queue in trouble.
-            let is_of_agent =
-                |line: &AlertDigestLine| line.record.as_ref().is_some_and(|it| it.queue.is_empty());
-            let dropped = next.lines.iter().rposition(is_of_agent);
+            let is_of_agent = |line: &AlertDigestLine| {
+                !is_urgent(line) && line.record.as_ref().is_some_and(|it| it.queue.is_empty())
+            };
+            let lines = || next.lines.iter();
+            let dropped =
+                lines().rposition(is_of_agent).or_else(|| lines().rposition(|it| !is_urgent(it)));
             next.lines.remove(dropped.unwrap_or(ALERT_EMAIL_LINES_MAX));
             next.omitted = next.omitted.saturating_add(1);
         }
@@ -82,7 +89,9 @@ impl AlertOutboxes {
         if report.retry && outbox.attempts < ALERT_EMAIL_ATTEMPTS_MAX {
             outbox.due_ms = now + email_backoff_ms(outbox.attempts);
         } else {
-            (outbox.sending, outbox.due_ms) = (None, now + interval_ms);
+            let is_urgent = outbox.next.iter().flat_map(|next| &next.lines).any(is_urgent);
+            outbox.sending = None;
+            outbox.due_ms = if is_urgent { now } else { now + interval_ms };
         }
         true
     }
@@ -94,4 +103,9 @@ impl AlertOutboxes {
     pub(super) fn restore(saved: Vec<AlertOutbox>) -> Self {
         Self(saved.into_iter().map(|mut outbox| (std::mem::take(&mut outbox.to), outbox)).collect())
     }
+}
+
+/// An emergency call does not wait for the interval between two e-mails.
+fn is_urgent(line: &AlertDigestLine) -> bool {
+    line.record.as_ref().is_some_and(|record| record.emergency_call.is_some())
 }

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use core_types::v1::{
     ActiveAlert, AlertEvent, AlertMeasurement, AlertMetric, AlertRecord, AlertSeverity,
-    AlertSnapshot, TrackedAlert,
+    AlertSnapshot, EmergencyCall, TrackedAlert,
 };
 
 use super::alert_outbox::AlertOutboxes;
 use crate::Timestamp;
-use crate::tenant_limits::AGENT_ALERTS_MAX;
+use crate::tenant_limits::{AGENT_ALERTS_MAX, EMERGENCY_ALERT_MS};
 
 #[derive(Clone, Debug)]
 struct Alert {
@@ -26,7 +26,7 @@ struct Alert {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AlertStore {
-    /// The number of `UpdateAlerts` commands that have been accepted.
+    /// The number of commands that have changed the alerts.
     revision: u64,
     /// The alerts by metric, and then by the name of the queue or agent.
     alerts: BTreeMap<AlertMetric, BTreeMap<String, Alert>>,
@@ -62,6 +62,7 @@ impl AlertStore {
             value: measurement.value,
             threshold: measurement.threshold,
             raised_at_ms: raised_at,
+            emergency_call: measurement.emergency_call.clone(),
             ..ActiveAlert::default()
         }
     }
@@ -120,6 +121,49 @@ impl AlertStore {
             }
             (None, _) => None,
         }
+    }
+
+    /// Raises the alert about an emergency call, in place of the agent's previous one. Returns `None`
+    /// if it is the same call.
+    pub(super) fn raise_emergency(
+        &mut self,
+        agent: String,
+        call: EmergencyCall,
+        now: Timestamp,
+    ) -> Option<AlertRecord> {
+        let previous = self.get(AlertMetric::EmergencyCall, &agent);
+        if previous
+            .and_then(|it| it.measurement.emergency_call.as_ref())
+            .is_some_and(|it| it.call == call.call)
+        {
+            return None;
+        }
+
+        let measurement = AlertMeasurement {
+            metric: AlertMetric::EmergencyCall.into(),
+            subject: agent,
+            severity: AlertSeverity::Critical.into(),
+            emergency_call: Some(Box::new(call)),
+            ..AlertMeasurement::default()
+        };
+        let announced = AlertSeverity::Critical;
+        let alert = Alert { measurement, announced, raised_at: now, normal_since: None };
+        let record = alert.record(AlertEvent::Raised);
+        self.insert(alert);
+        self.revision += 1;
+        Some(record)
+    }
+
+    /// Returns the agents who can still be called back after an emergency call, the latest first.
+    pub(crate) fn recent_emergency_calls(&self, now: Timestamp) -> Vec<(&str, &EmergencyCall)> {
+        let alerts =
+            self.alerts.get(&AlertMetric::EmergencyCall).into_iter().flat_map(BTreeMap::values);
+        let mut recent: Vec<_> = alerts
+            .filter(|alert| now.saturating_sub(alert.raised_at) < EMERGENCY_ALERT_MS)
+            .collect();
+        recent.sort_by_key(|alert| std::cmp::Reverse(alert.raised_at));
+        let measurements = recent.into_iter().map(|alert| &alert.measurement);
+        measurements.filter_map(|it| Some((&*it.subject, it.emergency_call.as_deref()?))).collect()
     }
 
     /// Removes the alerts that have been normal for `resolve_ms`, and returns their events.
@@ -202,6 +246,7 @@ impl Alert {
             value,
             threshold,
             raised_at_ms: self.raised_at,
+            emergency_call: self.measurement.emergency_call.clone(),
         }
     }
 }

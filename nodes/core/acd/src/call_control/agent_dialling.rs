@@ -44,7 +44,7 @@ pub(super) fn place_call(
     emergency: bool,
 ) {
     let name = cx.router[agent].name().clone();
-    cx.calls[key].placed_by = Some(name);
+    cx.calls.set_placed_by(key, name);
     let dialled = cx.calls[key].number.clone();
     if let Some((code, rest)) = parse_star_code(cx, &dialled) {
         return execute_star_code(cx, key, agent, &code, &rest);

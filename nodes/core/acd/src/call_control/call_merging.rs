@@ -47,6 +47,8 @@ pub(super) fn join_calls(
     if Feature::CallData.is_enabled(cx.cluster_version) {
         cx.calls.inherit_variables(merged_call, kept_call);
     }
+    let limits = [kept_call, merged_call].map(|key| cx.calls[key].external_until());
+    cx.calls.set_external_until(kept_call, limits.into_iter().flatten().min());
     calls::end_call(cx, merged_call, CallOutcome::Completed, "agent", ReleaseReason::Transferred);
     calls::transfer_caller_to(cx, kept_call, agent, (&party, joined), "consult");
     Ok(CommandAccepted)
@@ -62,7 +64,7 @@ pub(super) fn pick_up_by_replaces(
     call: CallId,
     leg: u32,
 ) {
-    cx.calls[pickup_call].placed_by = Some(cx.router[agent].name().clone());
+    cx.calls.set_placed_by(pickup_call, cx.router[agent].name().clone());
     let rings = |(key, leg): &(CallKey, u32)| match &cx.calls[*key].state {
         CallState::Offered(offer) => offer.ringing.iter().any(|ringing| ringing.leg == *leg),
         CallState::Transferring(transfer) => {
@@ -135,7 +137,7 @@ impl CallStore {
         let call = &self[key];
         let CallState::Talking(conversation) = &call.state else { return None };
         match &conversation.party {
-            _ if conversation.consultation.is_some() => None,
+            _ if conversation.consultation.is_some() || call.may_be_standalone => None,
             ConnectedParty::Agent(agent) if conversation.leg == leg => Some(*agent),
             _ => call.calling_agent.filter(|_| leg == call.caller_leg),
         }

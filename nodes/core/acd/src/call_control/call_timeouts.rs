@@ -14,6 +14,10 @@ pub(crate) fn expire_call(cx: &mut Context<Parts>, key: CallKey) {
         return gateways::expire_orphaned_call(cx, key);
     }
 
+    if calls::expire_external_party(cx, key) {
+        return;
+    }
+
     call_recording::expire_recording_pause(cx, key);
     match &cx.calls[key].state {
         CallState::Offered(offer) if offer.terms.until <= now => queues::expire_offer(cx, key),

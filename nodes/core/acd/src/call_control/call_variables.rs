@@ -1,7 +1,7 @@
-//! Sets the call variables (attached data) that API clients send.
+//! Sets the call variables (attached data) that API clients and SIP headers carry.
 
 use cluster_version::Feature;
-use core_types::v1::{CallVariable, ChangeCall};
+use core_types::v1::{CallVariable, ChangeCall, ReportDroppedHeaders};
 
 use crate::call_store::Call;
 use crate::caller_id_lookup::CALLER_NAME;
@@ -32,6 +32,35 @@ pub(crate) fn change_call(cx: &mut Context<Parts>, request: &ChangeCall) -> Comm
     // The variables come first, because the new queue's flow may read them at once.
     set_variables(cx, key, variables);
     queues::apply_call_change(cx, key, request, queue);
+    Ok(CommandAccepted)
+}
+
+/// Sets the variables from a request's SIP headers. One that cannot be set leaves a notice, because
+/// the call must go on.
+pub(super) fn set_header_variables(cx: &mut Context, key: CallKey, variables: &[CallVariable]) {
+    if !Feature::TrunkCallData.is_enabled(cx.cluster_version) {
+        return;
+    }
+    for variable in variables.chunks(1) {
+        match check_variables(variable).and_then(|()| check_changes(&cx.calls[key], variable)) {
+            Ok(()) => set_variables(cx, key, variable),
+            Err(rejection) => {
+                let notice =
+                    format!("dropped the header for {}: {}", variable[0].name, rejection.detail);
+                cx.calls.attributes_mut(key).add_notice(&notice);
+            }
+        }
+    }
+}
+
+pub(crate) fn report_dropped_headers(
+    cx: &mut Context,
+    report: &ReportDroppedHeaders,
+) -> CommandReply {
+    let key = cx.calls.live_call_key(report.call)?;
+    for reason in &report.reasons {
+        cx.calls.attributes_mut(key).add_notice(reason);
+    }
     Ok(CommandAccepted)
 }
 

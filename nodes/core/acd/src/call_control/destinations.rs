@@ -40,7 +40,7 @@ pub(super) fn agent_destination(
     // A name is dialled as it is written, even if it looks like a formatted number.
     check_not_emergency(cx, to)?;
     let target = calls::resolve_target(cx, Target::Number(to.to_owned()));
-    if calls::external_address(cx, &target).is_none() {
+    if calls::external_address(cx, &target) != Some(to) {
         return Ok(Destination { number: to.to_owned(), e164: None });
     }
 

@@ -212,6 +212,9 @@ fn active_leg_ended(
             caller_left(cx, key, cause)
         }
         CallState::Offered(_) => queues::ring_failed(cx, key, leg, cause, moved_to),
+        CallState::Transferring(_) if end.is_handed_back && !call.rings_an_agent(leg) => {
+            calls::end_handed_back_call(cx, key, leg)
+        }
         CallState::Transferring(_) => calls::target_failed(cx, key, leg, cause, moved_to),
         CallState::CallingBack { .. } => {
             call_timeline::end_segments(cx, key, SegmentKind::Ring, cause.into());
@@ -227,7 +230,9 @@ fn active_leg_ended(
                 EndCause::NoMedia => CallOutcome::Failed,
                 _ => CallOutcome::Completed,
             };
-            calls::end_call(cx, key, outcome, ended_by, ReleaseReason::OtherSideEnded);
+            if !calls::keep_emergency_consultation(cx, key, ended_by) {
+                calls::end_call(cx, key, outcome, ended_by, ReleaseReason::OtherSideEnded);
+            }
         }
         CallState::Talking(conversation) if conversation.leg == leg => party_left(cx, key, cause),
         CallState::Talking(_) => calls::consultation_leg_ended(cx, key, leg, cause),

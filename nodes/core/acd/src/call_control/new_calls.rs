@@ -2,11 +2,14 @@
 
 use cluster_version::Feature;
 use core_types::RefusalCause;
+use core_types::trunk_variables::{CALLER_VERIFICATION, VERIFICATION_FAILED};
 use core_types::v1::{CallDirection, CallEventKind, OfferCall};
 use router::AgentPreference;
 
 use super::agent_dialling::{dials_external_party, place_call};
 use super::call_merging::pick_up_by_replaces;
+use super::call_variables::set_header_variables;
+use super::emergency_calls::{begin_emergency_call, route_emergency_callback};
 use super::leg_events::check_dialog_state;
 use crate::call_store::{
     CALLER_LEG, Call, CallTimeline, DesiredLegState, NewCallDetails, ReleaseReason,
@@ -56,6 +59,10 @@ pub(crate) fn offer_call(
     cx.calls[key].is_test_call =
         is_test_call && Feature::TestCallMarker.is_enabled(cx.cluster_version);
     store_forwarding_number(cx, key, &request);
+    store_header_variables(cx, key, &request);
+    if is_emergency {
+        begin_emergency_call(cx, key);
+    }
     let event = begin_timeline(cx, key, agent, &mut request);
 
     if let Some(agent) = agent {
@@ -75,7 +82,7 @@ pub(crate) fn offer_call(
         }
 
         // Routing creates the caller's leg, because it decides whether that leg is answered.
-        route_new_call(cx, key);
+        route_new_call(cx, key, request.is_emergency_callback);
         if let Some(leg) = cx.calls.get_mut(key).and_then(|call| call.leg_mut(CALLER_LEG)) {
             leg.dialog_state = dialog_state;
         }
@@ -141,6 +148,14 @@ fn store_forwarding_number(cx: &mut Context, key: CallKey, request: &OfferCall) 
     }
 }
 
+fn store_header_variables(cx: &mut Context, key: CallKey, request: &OfferCall) {
+    set_header_variables(cx, key, &request.variables);
+    if let Some(attributes) = &mut cx.calls[key].attributes {
+        attributes.is_caller_unverified =
+            attributes.value(CALLER_VERIFICATION) == Some(VERIFICATION_FAILED);
+    }
+}
+
 /// Gives a new call its timeline and writes its `offered` event. Returns the event's index in
 /// `out.records`, for [`call_timeline::add_queue_to_event`].
 fn begin_timeline(
@@ -174,7 +189,7 @@ fn begin_timeline(
 
 /// Routes a new call to a queue or flow, or rejects it, based on its dialled number, the time
 /// and the join rules.
-fn route_new_call(cx: &mut Context<Parts>, key: CallKey) {
+fn route_new_call(cx: &mut Context<Parts>, key: CallKey, is_emergency_callback: bool) {
     let number = cx.calls[key].number.clone();
     if cx.numbers.get(&number).is_none_or(|row| row.removed) {
         return calls::reject_call(cx, key, None, ReleaseReason::UnknownNumber, 0);
@@ -184,6 +199,9 @@ fn route_new_call(cx: &mut Context<Parts>, key: CallKey) {
         cx.calls[key].region = cx.callers.region_of(&cx.calls[key], cx.cluster_version);
     }
     statistics::count_caller(cx, key, |counts| counts.offered += 1);
+    if route_emergency_callback(cx, key, is_emergency_callback) {
+        return;
+    }
 
     if route_by_rule(cx, key, &number) {
         // A routing rule has redirected the call. If the caller dialled an agent's personal

@@ -1,9 +1,10 @@
-//! Maps the SIP requests of an agent's phone (REFER, hold and 3xx redirects) to transfers, holds
+//! Maps the SIP requests of an agent's phone or a trunk (REFER, hold and 3xx redirects) to transfers, holds
 //! and forwards.
 
 use core_types::v1::{HoldLeg, ReferLeg};
 
 use super::call_merging::join_calls;
+use super::call_variables::set_header_variables;
 use crate::call_store::{CallState, CallStore, ConnectedParty, DesiredLegState};
 use crate::commands::{CommandAccepted, CommandReply, required_target, wrong_state};
 use crate::config_document::Target;
@@ -27,10 +28,18 @@ pub(crate) fn refer_leg(cx: &mut Context<Parts>, request: ReferLeg) -> CommandRe
     }
 
     let Some(agent) = cx.calls.take_control(key, leg) else {
-        return wrong_state("no agent is connected on this call leg");
+        if request.trunk_target.is_empty() {
+            return wrong_state("no agent is connected on this call leg");
+        }
+        let target = calls::resolve_target(cx, Target::Number(request.trunk_target));
+        calls::check_return(&cx.calls[key], leg, calls::external_address(cx, &target).is_none())?;
+        set_header_variables(cx, key, &request.variables);
+        calls::return_from_external_party(cx, key, leg, target);
+        return Ok(CommandAccepted);
     };
     let target = calls::resolve_target(cx, target);
     calls::check_transfer_allowed(cx, key, agent, &target)?;
+    set_header_variables(cx, key, &request.variables);
 
     // The target's phone is to replace a dialog of its own (RFC 3891).
     let called_party = calls::target_party(cx, &target).filter(|_| !request.replaces.is_empty());
@@ -97,7 +106,11 @@ impl CallStore {
                 Some(DesiredLegState::Ring(ring_target)) => {
                     ring_target.replaces = Some(replaces.clone())
                 }
-                Some(DesiredLegState::Dial { replaces: of, .. }) => *of = Some(replaces.clone()),
+                Some(DesiredLegState::Dial { details, .. }) => {
+                    let details = details.get_or_insert_default();
+                    details.replaces = Some(replaces.clone());
+                    details.may_hand_back = false;
+                }
                 _ => {}
             }
         }

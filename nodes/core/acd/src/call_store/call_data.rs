@@ -69,6 +69,9 @@ pub(crate) struct Call {
     pub(crate) region: Option<Name>,
     /// The agent who placed the call, or `None` for a customer's call.
     pub(crate) placed_by: Option<Name>,
+    /// True if the gateway may have dialled this emergency call alone. It would then ignore all orders,
+    /// so the call must stay on it (ADR 0157).
+    pub(crate) may_be_standalone: bool,
     /// True if a test caller placed the call, which otherwise counts as a customer's.
     pub(crate) is_test_call: bool,
     /// The agent who is in the caller's role, if an agent placed this call from their phone.
@@ -130,6 +133,7 @@ impl Call {
             closed_by: None,
             region: None,
             placed_by: None,
+            may_be_standalone: false,
             is_test_call: false,
             calling_agent: None,
             static_contact_agent: None,

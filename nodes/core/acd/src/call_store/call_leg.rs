@@ -1,5 +1,7 @@
 //! A call leg and the state that its gateway should bring it into.
 
+use core_types::v1::CallVariable;
+
 use super::ReleaseReason;
 use crate::config_document::Srtp;
 use crate::{CallId, Name};
@@ -103,10 +105,9 @@ pub(crate) enum DesiredLegState {
     Ring(PhoneRingTarget),
     Dial {
         target: Name,
-        /// The value of the Replaces header (RFC 3891).
-        replaces: Option<Name>,
         /// The caller ID for a call that an agent placed. Other calls use the tenant's setting.
         caller_id: Option<Name>,
+        details: Option<Box<DialDetails>>,
     },
     /// The leg is answered, and its remote party hears this audio.
     Hear(AudioMix),
@@ -115,6 +116,27 @@ pub(crate) enum DesiredLegState {
         release: ReleaseReason,
         status: u16,
     },
+}
+
+/// What the call was like when an external party was dialled. It is kept, because a repeated order must
+/// not differ from the INVITE.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct DialDetails {
+    /// The value of the Replaces header (RFC 3891).
+    pub(crate) replaces: Option<Name>,
+    /// The agent who dials or consults, or empty.
+    pub(crate) agent: String,
+    /// The variables that are not secret.
+    pub(crate) variables: Vec<CallVariable>,
+    /// True if the caller's trunk may take the call back instead.
+    pub(crate) may_hand_back: bool,
+}
+
+impl DialDetails {
+    /// Returns the details as a leg stores them. Most legs have none.
+    pub(crate) fn boxed(self) -> Option<Box<Self>> {
+        (self != Self::default()).then(|| Box::new(self))
+    }
 }
 
 /// The audio sources that are mixed for a leg's remote party. An empty mix is silence.
@@ -145,7 +167,7 @@ pub(crate) enum PromptKind {
 
 impl DesiredLegState {
     pub(crate) fn dial(target: Name, caller_id: Option<Name>) -> Self {
-        DesiredLegState::Dial { target, replaces: None, caller_id }
+        DesiredLegState::Dial { target, caller_id, details: None }
     }
 
     pub(crate) fn music() -> Self {

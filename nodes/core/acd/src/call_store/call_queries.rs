@@ -7,6 +7,7 @@ use super::{
     Call, CallLeg, CallState, CallStore, ConnectedParty, Consultation, ConsultationStage,
     Conversation,
 };
+use crate::Timestamp;
 use crate::slab_table::{AgentKey, CallKey};
 
 impl Call {
@@ -81,6 +82,11 @@ impl Call {
         self.consultation().is_some_and(|consultation| consultation.legs.contains(&leg))
     }
 
+    /// Returns when the external party that was dialled must be hung up.
+    pub(crate) fn external_until(&self) -> Option<Timestamp> {
+        self.attributes.as_ref()?.external_until.filter(|_| !self.is_ended())
+    }
+
     pub(crate) fn trace_context(&self) -> Option<TraceContext> {
         self.trace.as_ref().map(|traceparent| TraceContext { traceparent: traceparent.to_string() })
     }
@@ -109,6 +115,7 @@ impl CallStore {
         let call = &self[key];
         let CallState::Talking(conversation) = &call.state else { return None };
         match conversation.party {
+            _ if call.may_be_standalone => return None,
             ConnectedParty::Agent(agent) if conversation.leg == leg => return Some(agent),
             // The agent who placed the call cannot take control of it if the call went to a queue,
             // is on hold or has a consultation in progress.
@@ -125,6 +132,12 @@ impl CallStore {
         self.swap_sides(key);
         self.swapped_for_control = self[key].calling_agent.map(|_| key);
         Some(agent)
+    }
+
+    pub(crate) fn set_external_until(&mut self, key: CallKey, until: Option<Timestamp>) {
+        if until != self[key].external_until() {
+            self.attributes_mut(key).external_until = until;
+        }
     }
 
     pub(crate) fn leg_numbers(&self, key: CallKey) -> Vec<u32> {

@@ -55,6 +55,7 @@ stored! {
         campaign: optional message<SavedAttempt> = 200, // Since cluster version 14.
         warm_transfer: optional message<SavedWarmTransfer> = 470, // Since cluster version 15.
         is_forwarded_to_mobile: bool = 471, // Since cluster version 15.
+        may_be_standalone: bool = 931, // Since cluster version 16.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.

@@ -98,13 +98,15 @@ pub(crate) enum TransferKind {
     Overflow = 3,
     /// An agent's phone dialled the target.
     Dialled = 4,
+    /// The emergency services may be calling back, so the agent rings in any state.
+    EmergencyCallback = 5,
 }
 
 impl TransferKind {
     pub(crate) fn name(self) -> &'static str {
         match self {
             TransferKind::Blind => "blind",
-            TransferKind::Forward => "forward",
+            TransferKind::Forward | TransferKind::EmergencyCallback => "forward",
             TransferKind::Overflow => "overflow",
             TransferKind::Dialled => "dialled",
         }

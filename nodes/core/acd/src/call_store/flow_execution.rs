@@ -9,7 +9,7 @@ use super::{Call, CallState, CallStore};
 use crate::config_document::Document;
 use crate::dtmf_rules::{PreviousAnswer, is_placeholder};
 use crate::slab_table::CallKey;
-use crate::tenant_limits::VARIABLES_MAX;
+use crate::tenant_limits::{NOTICE_CHARS_MAX, NOTICES_MAX, VARIABLES_MAX};
 use crate::{Name, Timestamp};
 
 /// A call's progress through an IVR flow.
@@ -115,6 +115,12 @@ pub(crate) struct CallAttributes {
     pub(crate) sms_requests: u8,
     /// The number of variables from a campaign's contact, which do not count towards the limit.
     pub(crate) contact_variables: u32,
+    /// What was left out or cut short in the call, for its CDR.
+    pub(crate) notices: Vec<String>,
+    /// True if the caller ID has failed verification. Unlike its variable, this cannot be changed.
+    pub(crate) is_caller_unverified: bool,
+    /// When the external party that was dialled is hung up, by `external_call_minutes_max`.
+    pub(crate) external_until: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -157,6 +163,14 @@ impl CallAttributes {
         }
     }
 
+    /// Adds a notice, unless the call has it already or has too many.
+    pub(crate) fn add_notice(&mut self, notice: &str) {
+        let notice: String = notice.chars().take(NOTICE_CHARS_MAX).collect();
+        if self.notices.len() < NOTICES_MAX && !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
+    }
+
     pub(crate) fn variables_max(&self) -> usize {
         VARIABLES_MAX + self.contact_variables as usize
     }
@@ -172,6 +186,7 @@ impl CallAttributes {
             kept: variables.collect(),
             steps: self.steps.clone(),
             surveys: self.surveys.clone(),
+            notices: self.notices.clone(),
             ..CallRecord::default()
         }
     }

@@ -109,6 +109,9 @@ stored! {
         recognitions: uint32 = 13, // Since cluster version 14.
         sms_requests: uint32 = 200, // Since cluster version 14.
         contact_variables: uint32 = 201, // Since cluster version 14.
+        notices: repeated string = 930, // Since cluster version 16.
+        is_caller_unverified: bool = 931, // Since cluster version 16.
+        external_until: optional uint64 = 932 as time, // Since cluster version 16.
     }
     save(row) {
         priority: uint32 = 2 => row.priority.into(),

@@ -6,18 +6,19 @@ use core_types::v1::{
 use router::{AssignmentStage, Rng};
 
 use super::consultations::{end_consultation, set_consultation_stage};
-use super::dial_permissions::may_transfer_to;
+use super::dial_permissions::{is_emergency_number, may_transfer_to};
 use super::transfers::connected_call;
 use super::{CallHooks, connect_party, end_call, resume};
 use crate::call_store::{
-    Call, CallTimeline, ConnectedParty, ConsultationStage, NewCallDetails, ReleaseReason,
+    Call, CallState, CallTimeline, ConnectedParty, Consultation, ConsultationStage,
+    DesiredLegState, NewCallDetails, PendingTransfer, ReleaseReason, TransferKind,
 };
 use crate::commands::{CommandAccepted, CommandReply, invalid, limit_reached, wrong_state};
 use crate::config_document::Target;
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::CallOutcome;
-use crate::{CallId, Name, agents, call_timeline, call_timers};
+use crate::{CallId, Name, Timestamp, agents, call_legs, call_timeline, call_timers};
 
 pub(crate) fn control_participant(
     cx: &mut Context<impl CallHooks>,
@@ -63,24 +64,58 @@ pub(crate) fn control_participant(
 /// if the agent had dialled it, so that the customer's CDR and recording end with the customer.
 fn drop_customer(cx: &mut Context<impl CallHooks>, key: CallKey, agent: AgentKey) -> CommandReply {
     let call = &cx.calls[key];
-    let (Some(conversation), Some(consultation)) = (call.conversation(), call.consultation())
-    else {
+    let Some(Consultation { party, .. }) = call.consultation() else {
         return wrong_state("the agent is not in a consultation");
     };
-    let (party, legs) = (consultation.party.clone(), [conversation.leg, consultation.legs[0]]);
     if call.orphaned_since.is_some() {
         return wrong_state("the call is waiting for a gateway failover; try again");
     }
     if cx.calls.len() >= cx.limits.calls_max {
         return limit_reached("the tenant has reached its limit of concurrent calls");
     }
-    if let ConnectedParty::External(address) = &party
+    if let ConnectedParty::External(address) = party
         && !may_transfer_to(cx, agent, &Target::Sip(address.to_string()))
     {
         return wrong_state("the agent may talk to this destination only together with a customer");
     }
 
+    continue_without_customer(cx, key, agent, "agent");
+    Ok(CommandAccepted)
+}
+
+/// Keeps the agent with the emergency services when the customer has gone. Returns false if the agent is
+/// not consulting them.
+pub(crate) fn keep_emergency_consultation(
+    cx: &mut Context<impl CallHooks>,
+    key: CallKey,
+    ended_by: &str,
+) -> bool {
+    let call = &cx.calls[key];
+    let is_emergency = |it: &Consultation| matches!(&it.party, ConnectedParty::External(number) if is_emergency_number(cx, number));
+    let agent = call.conversation().and_then(|conversation| conversation.party.agent());
+    let Some(agent) = agent.filter(|_| call.consultation().is_some_and(is_emergency)) else {
+        return false;
+    };
+    continue_without_customer(cx, key, agent, ended_by);
+    true
+}
+
+fn continue_without_customer(
+    cx: &mut Context<impl CallHooks>,
+    key: CallKey,
+    agent: AgentKey,
+    ended_by: &str,
+) {
+    let call = &cx.calls[key];
+    let Some((conversation, consultation)) = call.conversation().zip(call.consultation()) else {
+        return;
+    };
+    let Consultation { party, stage, .. } = consultation.clone();
+    let legs = [conversation.leg, consultation.legs[0]];
+    let external_until = call.external_until().filter(|_| party.agent().is_none());
+
     let placed = insert_agent_call(cx, key, agent, &party);
+    cx.calls.set_external_until(placed, external_until);
     let legs_max = cx.limits.legs_per_call_max;
     let [agent_leg, party_leg] = legs.map(|leg| cx.calls.move_leg(key, leg, placed, legs_max));
     cx.calls[placed].caller_leg = agent_leg;
@@ -89,17 +124,40 @@ fn drop_customer(cx: &mut Context<impl CallHooks>, key: CallKey, agent: AgentKey
     if let ConnectedParty::Agent(colleague) = party {
         agents::assign_call(cx, colleague, placed, AssignmentStage::Handling);
     }
-    end_call(cx, key, CallOutcome::Completed, "agent", ReleaseReason::OtherSideEnded);
+    end_call(cx, key, CallOutcome::Completed, ended_by, ReleaseReason::OtherSideEnded);
     cx.calls[placed].calling_agent = Some(agent);
     cx.router[agent].counts.calls_made += 1;
     agents::assign_call(cx, agent, placed, AssignmentStage::Handling);
 
+    if let ConsultationStage::Ringing { until } = stage {
+        return keep_ringing(cx, placed, (party, party_leg), until);
+    }
     connect_party(cx, placed, &party, party_leg, 0);
     if matches!(party, ConnectedParty::External(_)) {
         cx.calls.swap_sides(placed);
     }
     cx.gateways.mark_for_handover(placed, &cx.calls);
-    Ok(CommandAccepted)
+}
+
+/// Makes a leg that rings already the dialled party of an agent's new call.
+fn keep_ringing(
+    cx: &mut Context,
+    key: CallKey,
+    (party, leg): (ConnectedParty, u32),
+    until: Timestamp,
+) {
+    call_timeline::begin_ring(cx, key, &party);
+    cx.calls[key].state = CallState::Transferring(Box::new(PendingTransfer {
+        kind: TransferKind::Dialled,
+        return_to: None,
+        ringing: vec![(party, leg)],
+        until,
+        since: cx.now,
+        remaining_targets: Vec::new(),
+    }));
+    call_legs::set_caller_leg_state(cx, key, DesiredLegState::music());
+    cx.calls.resend_order(key, leg);
+    call_timers::set_call_timer(cx, key);
 }
 
 /// Adds a call from `agent` to `party`, without legs, on the gateway of the call `beside`.

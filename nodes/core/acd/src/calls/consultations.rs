@@ -7,7 +7,11 @@ use core_types::v1::{ConsultCall, SegmentKind};
 use router::AssignmentStage;
 
 use super::connected_calls::begin_talking;
-use super::transfers::{cancel_transfer, connected_call, return_from_transfer, write_transfer};
+use super::dial_permissions::is_emergency_number;
+use super::external_parties::{DialPurpose, dial_external_party};
+use super::transfers::{
+    cancel_transfer, connected_call, resolve_destination, return_from_transfer, write_transfer,
+};
 use super::warm_transfers::{control_warm_transfer, forget_warm_transfer};
 use super::{
     CallHooks, add_agent_legs, check_target, check_transfer_allowed, end_call_part, hold, resume,
@@ -26,6 +30,7 @@ use crate::config_document::Target;
 use crate::context::Context;
 use crate::router_state::VOICE;
 use crate::slab_table::{AgentKey, CallKey};
+use crate::tenant_limits::EMERGENCY_RING_MS;
 use crate::{CallId, call_legs, call_timeline, call_timers, statistics};
 
 pub(super) const IN_CONSULTATION: &str =
@@ -48,7 +53,7 @@ pub(crate) fn consult(
     if cx.calls[key].consultation_stage().is_some() {
         return wrong_state("the agent is already in a consultation");
     }
-    let internal = internal_target(cx, target);
+    let internal = internal_target(cx, target).or_else(|| resolve_destination(cx, target));
     let target = internal.as_ref().unwrap_or(target);
     if let Target::Queue(name) = target
         && let Ok(queue) = cx.queue_key(name)
@@ -70,13 +75,15 @@ pub(crate) fn consult(
         }
         ConnectedParty::External(address) => {
             call_timeline::begin_ring(cx, key, &party);
-            let dial = DesiredLegState::dial(address.clone(), None);
-            vec![call_legs::add_leg(cx, key, Some(address.clone()), dial)]
+            vec![dial_external_party(cx, key, address, DialPurpose::Consultation(agent))]
         }
     };
 
-    let until = cx.now.saturating_add(u64::from(cx.centre.target_ring_seconds) * 1000);
-    let stage = ConsultationStage::Ringing { until };
+    let ring_ms = match &party {
+        ConnectedParty::External(address) if is_emergency_number(cx, address) => EMERGENCY_RING_MS,
+        _ => u64::from(cx.centre.target_ring_seconds) * 1000,
+    };
+    let stage = ConsultationStage::Ringing { until: cx.now.saturating_add(ring_ms) };
     if let Some(conversation) = cx.calls.conversation_mut(key) {
         conversation.consultation =
             Some(Box::new(Consultation { party, legs, stage, since: cx.now }));

@@ -1,10 +1,10 @@
 //! Decides which destinations an agent may dial or transfer to, and with which caller ID.
 
 use cluster_version::Feature;
-use core_types::dial_policy::{e164_form, is_premium_rate};
+use core_types::dial_policy::{e164_form, is_denied, is_premium_rate};
 
 use crate::Name;
-use crate::call_store::ReleaseReason;
+use crate::call_store::{Call, ReleaseReason};
 use crate::commands::{CommandRejection, wrong_state};
 use crate::config_document::{self, Centre, Target};
 use crate::context::Context;
@@ -45,9 +45,10 @@ pub(crate) fn dial_refusal(
     }
     let external = external_address(cx, target)?;
     let permissions = dial_permissions(cx, agent);
-    if !is_allowed_destination(&permissions.calls_out, external)
-        && !is_allowed_destination(&permissions.calls_out, e164)
-    {
+    let forms = [external, e164];
+    let is_allowed = forms.iter().any(|it| is_allowed_destination(&permissions.calls_out, it))
+        && !forms.iter().any(|it| is_denied(&cx.centre, it));
+    if !is_allowed && !is_destination(cx, external) {
         return Some(ReleaseReason::Forbidden);
     }
     is_at_outbound_limit(cx, agent, &permissions, 0).then_some(ReleaseReason::OutboundLimit)
@@ -72,6 +73,7 @@ pub fn may_forward_to(centre: &Centre, calls_out: &[String], number: &str) -> bo
     digits.len() >= MOBILE_DIGITS_MIN
         && digits.bytes().all(|digit| digit.is_ascii_digit())
         && !(e164.starts_with('+') && is_premium_rate(&e164))
+        && !is_denied(centre, number)
         && (is_allowed_destination(calls_out, number) || is_allowed_destination(calls_out, &e164))
 }
 
@@ -89,9 +91,66 @@ fn is_at_outbound_limit(
         .iter()
         .filter(|assigned| assigned.is_outbound && cx.calls[assigned.item].is_external())
         .count();
-    let is_over_daily_limit =
-        row.status().day.outbound_ms >= u64::from(permissions.minutes_out_max) * 60_000;
-    is_over_daily_limit || external + forwarded >= permissions.calls_out_max as usize
+
+    // The calls that the agent has placed and then passed on count until they end.
+    let is_passed_on = |key: &CallKey| {
+        let call = &cx.calls[*key];
+        counts_for_placer(cx, call) && call.assigned_agents().all(|other| other != agent)
+    };
+    let passed_on: Vec<CallKey> = cx.calls.placed_by(row.name()).filter(is_passed_on).collect();
+    let running_ms: u64 =
+        passed_on.iter().map(|key| ms_since_placer_left(cx, &cx.calls[*key])).sum();
+
+    let used_ms = row.status().day.outbound_ms + running_ms;
+    used_ms >= u64::from(permissions.minutes_out_max) * 60_000
+        || external + forwarded + passed_on.len() >= permissions.calls_out_max as usize
+}
+
+/// Returns true if a live call has an external party at the cost of the agent who placed it.
+fn counts_for_placer(cx: &Context, call: &Call) -> bool {
+    Feature::PlacedCallLimits.is_enabled(cx.cluster_version)
+        && call.placed_by.is_some()
+        && call.was_answered()
+        && !call.is_ended()
+        && (call.is_outbound() || call.is_internal() && call.is_external())
+}
+
+fn ms_since_placer_left(cx: &Context, call: &Call) -> u64 {
+    let last = call.parts.iter().rfind(|part| call.placed_by.as_deref() == Some(&part.agent));
+    last.map_or(0, |part| cx.now.saturating_sub(part.until_ms))
+}
+
+/// Adds the rest of an ending call to the daily minutes of the agent who placed it and then left.
+pub(super) fn charge_placing_agent(cx: &mut Context, key: CallKey) {
+    let call = &cx.calls[key];
+    let name = call.placed_by.as_ref().filter(|_| counts_for_placer(cx, call));
+    let rest_ms = ms_since_placer_left(cx, call);
+    if let Some(agent) = name.and_then(|name| cx.router.agents().find(name)).filter(|_| rest_ms > 0)
+    {
+        cx.router[agent].count_outbound(rest_ms);
+    }
+}
+
+/// Returns true if calls to this number take the path of emergency calls.
+pub(super) fn is_emergency_number(cx: &Context, number: &str) -> bool {
+    Feature::EmergencyCalls.is_enabled(cx.cluster_version)
+        && cx.centre.emergency.iter().any(|emergency| emergency == number)
+}
+
+/// Returns true if a Destination document has this address, which every agent may therefore call.
+fn is_destination(cx: &Context, address: &str) -> bool {
+    let documents = cx.documents.range(config_document::keys_of("Destination"));
+    let mut destinations = documents.filter_map(|(_, it)| config_document::destination(it));
+    destinations.any(|it| it.number == address || it.sip == address)
+}
+
+/// Returns true if the tenant's deny list covers a target.
+fn is_denied_target(cx: &Context, target: &Target) -> bool {
+    external_address(cx, target).is_some_and(|address| {
+        is_denied(&cx.centre, address)
+            && !is_emergency_number(cx, address)
+            && !is_destination(cx, address)
+    })
 }
 
 fn dial_permissions(cx: &Context, agent: AgentKey) -> config_document::Agent {
@@ -113,7 +172,7 @@ pub(crate) fn check_transfer_allowed(
     let has_left = (row.policy.is_deactivated || row.is_retired())
         && Feature::UserAccounts.is_enabled(cx.cluster_version);
     let is_restricted = cx.centre.restrict_transfers || cx.calls[key].is_internal() || has_left;
-    if is_restricted && !may_transfer_to(cx, agent, target) {
+    if is_restricted && !may_transfer_to(cx, agent, target) || is_denied_target(cx, target) {
         return wrong_state("the agent is not allowed to call this destination");
     }
     Ok(())
@@ -126,6 +185,7 @@ pub(crate) fn restrict_redirect(
     leg: u32,
     targets: &mut Vec<(Target, u64)>,
 ) {
+    targets.retain(|(target, _)| !is_denied_target(cx, target));
     if !cx.centre.restrict_transfers {
         return;
     }
@@ -140,9 +200,11 @@ pub(super) fn may_transfer_to(cx: &Context, agent: AgentKey, target: &Target) ->
     let permissions = dial_permissions(cx, agent);
     let e164 = e164_form(&cx.centre, external)
         .filter(|_| Feature::TransferPermissions.is_enabled(cx.cluster_version));
-    cx.centre.emergency.iter().any(|number| number == external)
+    let is_allowed = cx.centre.emergency.iter().any(|number| number == external)
         || is_allowed_destination(&permissions.calls_out, external)
         || e164.is_some_and(|e164| is_allowed_destination(&permissions.calls_out, &e164))
+        || is_destination(cx, external);
+    is_allowed && !is_denied_target(cx, target)
 }
 
 /// Returns the external number or URI of a target, or `None` for an internal target.

@@ -5,13 +5,13 @@ use router::{AssignmentStage, MissedOfferReason};
 
 use super::call_forwarding::{active_forwarding, is_forwarders_mobile, no_answer_rule};
 use super::consultations::withdraw_consultation;
-use super::dial_permissions::outbound_caller_id;
+use super::dial_permissions::is_emergency_number;
+use super::external_parties::{DialPurpose, dial_external_party};
 use super::transfers::{transfer_failed, write_transfer};
 use super::{CallHooks, add_agent_legs, connect_party, write_transfer_result};
 use crate::agents::{self, AgentHooks};
 use crate::call_store::{
-    CallState, CallStore, ConnectedParty, DesiredLegState, ReleaseReason, SegmentResult,
-    miss_reason,
+    CallState, CallStore, ConnectedParty, ReleaseReason, SegmentResult, TransferKind, miss_reason,
 };
 use crate::call_timeline::{self, VOICEMAIL};
 use crate::calls::transfers::{TimedTargets, transfer_result};
@@ -20,7 +20,7 @@ use crate::config_document::{Centre, Target};
 use crate::context::Context;
 use crate::router_state::{VOICE, is_free};
 use crate::slab_table::{AgentKey, CallKey};
-use crate::tenant_limits::OUTBOUND_RING_MS;
+use crate::tenant_limits::{CAPACITY_MAX, EMERGENCY_RING_MS, OUTBOUND_RING_MS};
 use crate::{Name, call_legs, call_timers, statistics};
 
 /// The result of trying one transfer target.
@@ -51,8 +51,9 @@ pub(super) fn try_next_target(
             return transfer_failed(cx, key, failure_reason);
         }
         let (target, ring_ms) = transfer.remaining_targets.remove(0);
+        let is_last_target = transfer.remaining_targets.is_empty() && transfer.ringing.is_empty();
         call.hops = call.hops.saturating_add(1);
-        match try_target(cx, key, &target, ring_ms) {
+        match try_target(cx, key, &target, ring_ms, is_last_target) {
             TransferTargetResult::Ringing(ringing, ring_ms) => {
                 let until = cx.now.saturating_add(ring_ms);
                 if let CallState::Transferring(transfer) = &mut cx.calls[key].state {
@@ -96,7 +97,7 @@ pub(super) fn ring_group(
             deferred_targets.push((target, ring_ms));
             continue;
         }
-        match try_target(cx, key, &target, ring_ms) {
+        match try_target(cx, key, &target, ring_ms, false) {
             TransferTargetResult::Ringing(ringing, ring_ms) => {
                 longest = ring_ms.max(longest);
                 if let CallState::Transferring(transfer) = &mut cx.calls[key].state {
@@ -124,6 +125,7 @@ fn try_target(
     key: CallKey,
     target: &Target,
     ring_ms: u64,
+    is_last_target: bool,
 ) -> TransferTargetResult {
     debug_assert!(
         matches!(cx.calls[key].state, CallState::Transferring(_)),
@@ -142,9 +144,9 @@ fn try_target(
         Target::Agent(name) => try_agent(cx, key, name, ring_ms),
         Target::Number(number) => match internal_targets(cx, number, ring_ms) {
             Some(targets) => TransferTargetResult::Redirected(targets, false),
-            None => TransferTargetResult::Ringing(vec![dial(cx, key, number)], ring_ms),
+            None => dial(cx, key, number, ring_ms, is_last_target),
         },
-        Target::Sip(uri) => TransferTargetResult::Ringing(vec![dial(cx, key, uri)], ring_ms),
+        Target::Sip(uri) => dial(cx, key, uri, ring_ms, is_last_target),
         Target::Queue(name) => match cx.queue_key(name) {
             Ok(queue) if CallHooks::transfer_to_queue(cx, key, queue) => {
                 TransferTargetResult::Accepted
@@ -194,14 +196,23 @@ fn try_agent(
     let Ok(agent) = cx.active_agent_key(name) else {
         return TransferTargetResult::Unavailable("unreachable");
     };
-    if let Some((targets, is_ring_group, reason)) = active_forwarding(cx, agent) {
+    let is_urgent = matches!(&cx.calls[key].state, CallState::Transferring(it) if it.kind == TransferKind::EmergencyCallback);
+    if !is_urgent && let Some((targets, is_ring_group, reason)) = active_forwarding(cx, agent) {
         cx.calls[key].divert(name.to_owned(), reason, cx.cluster_version);
         return TransferTargetResult::Redirected(targets, is_ring_group);
     }
 
     // A colleague can also reach an agent who is not ready for customers.
     let row = &cx.router[agent];
-    if !(row.is_available(VOICE) || cx.calls[key].is_internal() && is_free(row)) {
+    let can_ring = || {
+        row.legs_to_ring(cx.cluster_version).next().is_some()
+            && row.assigned().len() < usize::from(CAPACITY_MAX)
+            && row.assigned().iter().all(|it| it.stage != AssignmentStage::Reserved)
+    };
+    if !(row.is_available(VOICE)
+        || cx.calls[key].is_internal() && is_free(row)
+        || is_urgent && can_ring())
+    {
         return TransferTargetResult::Unavailable("busy");
     }
 
@@ -213,15 +224,20 @@ fn try_agent(
     TransferTargetResult::Ringing(legs.collect(), ring_ms.min(forward_after_ms))
 }
 
-fn dial(cx: &mut Context, key: CallKey, target: &str) -> (ConnectedParty, u32) {
+fn dial(
+    cx: &mut Context,
+    key: CallKey,
+    target: &str,
+    ring_ms: u64,
+    is_last_target: bool,
+) -> TransferTargetResult {
     let name: Name = target.into();
     cx.calls[key].is_forwarded_to_mobile = is_forwarders_mobile(cx, &cx.calls[key], target);
-    let caller_id = cx.calls[key].calling_agent.map(|agent| outbound_caller_id(cx, agent));
-    let desired = DesiredLegState::dial(name.clone(), caller_id);
-    let leg = call_legs::add_leg(cx, key, Some(name.clone()), desired);
+    let leg = dial_external_party(cx, key, &name, DialPurpose::Transfer { is_last_target });
     let party = ConnectedParty::External(name);
     call_timeline::begin_ring(cx, key, &party);
-    (party, leg)
+    let ring_ms = if is_emergency_number(cx, target) { EMERGENCY_RING_MS } else { ring_ms };
+    TransferTargetResult::Ringing(vec![(party, leg)], ring_ms)
 }
 
 /// Lets an agent pick up a call that is being transferred: stops ringing the current targets

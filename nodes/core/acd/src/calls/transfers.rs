@@ -34,6 +34,7 @@ pub(crate) fn transfer_call(
     request: TransferCall,
 ) -> CommandReply {
     let target = required_target(request.target)?;
+    let target = resolve_destination(cx, &target).unwrap_or(target);
     let (key, agent) = connected_call(cx, request.call, &request.agent)?;
     check_target(cx, &target)?;
     check_transfer_allowed(cx, key, agent, &target)?;
@@ -49,6 +50,11 @@ pub(super) fn connected_call(
 ) -> Result<(CallKey, AgentKey), CommandRejection> {
     let key = cx.calls.live_call_key(id)?;
     let agent = cx.agent_key(agent)?;
+    if cx.calls[key].may_be_standalone {
+        return wrong_state(
+            "this emergency call was dialled without the cluster, and can only be hung up",
+        );
+    }
     if cx.calls[key].calling_agent == Some(agent) {
         cx.calls.take_control(key, cx.calls[key].caller_leg);
     }
@@ -282,7 +288,18 @@ pub(crate) fn transfer_caller_to(
     connect_party(cx, key, party, leg, 0);
 }
 
-/// Resolves a dialled string to a DID, an extension, an agent name or a queue name, in that order.
+/// Returns the address behind the name of a Destination document.
+pub(super) fn resolve_destination(cx: &Context, target: &Target) -> Option<Target> {
+    let Target::Number(name) = target else { return None };
+    let destination = config_document::destination(cx.document("Destination", name)?)?;
+    Some(match destination.sip.as_str() {
+        "" => Target::Number(destination.number.clone()),
+        uri => Target::Sip(uri.to_owned()),
+    })
+}
+
+/// Resolves a dialled string to a DID, an extension, or the name of an agent, a queue or a destination,
+/// in that order.
 pub(crate) fn resolve_target(cx: &Context, target: Target) -> Target {
     match target {
         Target::Number(number) if cx.numbers.is_did(&number) => Target::Number(number),
@@ -294,7 +311,10 @@ pub(crate) fn resolve_target(cx: &Context, target: Target) -> Target {
             {
                 Target::Queue(name)
             }
-            None => Target::Number(name),
+            None => {
+                let target = Target::Number(name);
+                resolve_destination(cx, &target).unwrap_or(target)
+            }
         },
         other => other,
     }

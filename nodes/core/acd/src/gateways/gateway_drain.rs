@@ -84,7 +84,8 @@ pub(crate) fn hand_over_stable_calls(cx: &mut Context<Parts>) {
 fn move_unstable_calls(cx: &mut Context<Parts>, from: GatewayKey) {
     for key in cx.calls.calls_on(from).clone() {
         let Some(to) = cx.gateways.least_loaded(&cx.calls) else { return };
-        if cx.calls.get(key).is_some_and(|call| !call.is_ended() && !is_stable(call)) {
+        let call = cx.calls.get(key).filter(|call| !call.may_be_standalone);
+        if call.is_some_and(|call| !call.is_ended() && !is_stable(call)) {
             move_in_any_state(cx, key, to);
         }
     }

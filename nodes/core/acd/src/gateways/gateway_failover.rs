@@ -32,6 +32,12 @@ pub(super) fn fail_over_calls(cx: &mut Context<Parts>, from: GatewayKey, previou
         if cx.calls.get(key).is_none() {
             continue; // This call was removed while an earlier call in this loop was failed over.
         }
+        // The gateway may only be cut off, and another one would end or repeat its emergency call.
+        if cx.calls[key].may_be_standalone {
+            cx.calls.set_gateway(key, from);
+            discard_call(cx, key);
+            continue;
+        }
         call_recording::pause_recording_if_in_doubt(cx, key);
         match cx.gateways.least_loaded(&cx.calls) {
             Some(to) => fail_over_call(cx, key, to, previous_sip),

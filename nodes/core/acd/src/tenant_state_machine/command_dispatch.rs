@@ -61,6 +61,8 @@ impl Tenant {
             Kind::PressDigits(request) => call_control::press_digits(cx, &request),
             Kind::ResolveDigits(answer) => call_control::resolve_digits(cx, answer),
             Kind::EndSpeech(request) => call_control::end_speech(cx, &request),
+            Kind::ReportDroppedHeaders(report) => call_control::report_dropped_headers(cx, &report),
+            Kind::ReportEmergencyCall(report) => call_control::report_emergency_call(cx, report),
 
             // Call control through the API.
             Kind::OriginateCall(request) => call_control::originate_call(cx, &request),

@@ -16,7 +16,7 @@ use crate::call_store::Call;
 use crate::context::Context;
 use crate::router_state::{Agent, channel_of, is_text_queue};
 use crate::slab_table::{AgentKey, QueueKey, SlabKey as _};
-use crate::tenant_limits::ALERT_MEASUREMENTS_MAX;
+use crate::tenant_limits::{ALERT_MEASUREMENTS_MAX, EMERGENCY_ALERT_MS};
 
 /// The number of agents that one evaluation searches for new alerts. A larger tenant needs several
 /// evaluations, so that none of them blocks the shard's actor.
@@ -55,8 +55,8 @@ impl TenantView<'_> {
         let new = new.filter(|(metric, subject, _)| store.would_activate(*metric, subject));
         let new = new.map(|(metric, subject, breach)| measurement(metric, subject, Some(breach)));
 
-        let changed = store.active().filter_map(|(stored, _)| {
-            let breach = self.breach(stored.metric(), &stored.subject);
+        let changed = store.active().filter_map(|(stored, raised_at)| {
+            let breach = self.breach(stored, raised_at);
             let is_same = breach
                 .is_some_and(|it| (it.severity, it.level) == (stored.severity(), stored.threshold));
             (!is_same).then(|| measurement(stored.metric(), &stored.subject, breach))
@@ -74,7 +74,7 @@ impl TenantView<'_> {
     /// Returns the active alerts with their current values.
     pub fn alerts(&self) -> Vec<ActiveAlert> {
         let alerts = self.cx.parts.alerts.active().map(|(stored, raised_at)| {
-            let breach = self.breach(stored.metric(), &stored.subject);
+            let breach = self.breach(stored, raised_at);
             let value = breach.map_or(stored.value, |breach| breach.value);
             ActiveAlert { value, ..AlertStore::describe(stored, raised_at) }
         });
@@ -89,10 +89,15 @@ impl TenantView<'_> {
         slots.filter_map(move |slot| agents.get(AgentKey::from_slot(slot)))
     }
 
-    /// Measures a queue or an agent by name. One that has been deleted counts as normal.
-    fn breach(&self, metric: AlertMetric, subject: &str) -> Option<Breach> {
+    /// Measures the subject of a stored alert. One that has been deleted counts as normal.
+    fn breach(&self, stored: &AlertMeasurement, raised_at: Timestamp) -> Option<Breach> {
+        let metric = stored.metric();
+        let subject = stored.subject.as_str();
         let router = &self.cx.router;
-        if metric.is_of_agent() {
+        if metric == AlertMetric::EmergencyCall {
+            let breach = Breach { severity: AlertSeverity::Critical, value: 0, level: 0 };
+            (self.now.saturating_sub(raised_at) < EMERGENCY_ALERT_MS).then_some(breach)
+        } else if metric.is_of_agent() {
             let (current, breach) = self.agent_breach(&router[router.agents().find(subject)?])?;
             (current == metric).then_some(breach)
         } else {
@@ -207,5 +212,6 @@ fn measurement(metric: AlertMetric, subject: &str, breach: Option<Breach>) -> Al
         severity: severity.into(),
         value,
         threshold: level,
+        emergency_call: None,
     }
 }

@@ -396,8 +396,13 @@ impl RandomScenario {
             // An agent may exceed their capacity by picking up a colleague's call.
             let is_pickup =
                 matches!(&entry.command, Kind::OfferCall(offered) if offered.agent == agent.name);
+            // A call back from the emergency services rings a busy agent too.
+            let is_urgent = self.tenant.cx.calls.iter().any(|(_, call)| {
+                use crate::call_store::{CallState, TransferKind};
+                matches!(&call.state, CallState::Transferring(it) if it.kind == TransferKind::EmergencyCallback)
+            });
             let before = previous_counts.get(&agent.name).copied().unwrap_or_default()
-                + usize::from(is_pickup);
+                + usize::from(is_pickup || is_urgent);
             let calls = agent.calls.len();
             assert!(
                 calls <= before || calls <= own + agent.capacity as usize,

@@ -228,6 +228,7 @@ impl GoldenScriptRunner {
                     q850_cause: setting("q850").parse().unwrap_or(0),
                     trunk_refusal: campaign_commands::parse_trunk_refusal(setting("not-dialled"))
                         .into(),
+                    is_handed_back: settings.contains_key("handed-back"),
                 }));
             }
             ["press", leg, digits @ ..] => {
@@ -404,6 +405,8 @@ impl GoldenScriptRunner {
                     replaces,
                     with_call,
                     with_leg,
+                    variables: header_variables(setting("headers")),
+                    trunk_target: setting("trunk-target").to_owned(),
                 }));
             }
             [word @ ("phone-holds" | "phone-resumes"), leg] => {
@@ -711,6 +714,8 @@ impl GoldenScriptRunner {
             sip_call_id: settings.get("call-id").copied().unwrap_or_default().to_owned(),
             forwarded_from: settings.get("forwarded-from").copied().unwrap_or_default().to_owned(),
             forwarded_from_withheld: settings.contains_key("forwarder-withheld"),
+            variables: header_variables(settings.get("headers").copied().unwrap_or_default()),
+            is_emergency_callback: settings.contains_key("psap-callback"),
         });
         self.send_traced(command, settings.get("trace").map(|trace| (*trace).to_owned()));
     }

@@ -35,7 +35,7 @@ use tonic::{Response, Status, transport::Channel};
 use crate::{
     config_edit_permissions::ConfigEditPermissions, config_manager::ConfigManager,
     config_precondition::ConfigPrecondition, config_validation_limiter::ConfigChangeTurn,
-    emergency_warnings::emergency_warning,
+    emergency_warnings::emergency_warnings,
 };
 
 /// Maximum number of documents named in an audit record.
@@ -313,7 +313,7 @@ impl ConfigManager {
             let complete = |mut plan: ConfigChangePlan| {
                 plan.etag = config::etag_after(&current.documents, &plan);
                 plan.shortened_retention = ShortenedRetention::by_plan(&current.documents, &plan);
-                plan.warnings.extend(emergency_warning(&current.documents, &plan));
+                plan.warnings.extend(emergency_warnings(&current.documents, &plan));
                 plan
             };
             Ok::<_, Status>((version, planned.map(complete)))

@@ -166,6 +166,7 @@ impl DeskService {
             zone: user.zone(),
             cluster_version: self.authenticator.cluster_version()?,
             queues: queues.into_iter().map(|queue| (queue.name, queue.title)).collect(),
+            destinations: user.titles_of("Destination").collect(),
             text_queues,
             queue_dispositions: agent_call_details::queue_dispositions(user),
             has_sms_provider: user.has_sms_provider(),

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use proto::v1::{
-    Credential, DirectorySnapshot, DirectoryView, Document, NumberRoute, PromptAudioFiles,
-    PromptTranslation, Rejection, TenantLocation, TrunkAccess, TrunkRoute, directory_entry,
-    document,
+    Centre, Credential, DirectorySnapshot, DirectoryView, Document, NumberRoute, PromptAudioFiles,
+    PromptTranslation, Rejection, Site, TenantLocation, TenantSite, TrunkAccess, TrunkRoute,
+    directory_entry, document,
 };
 
 use config::{ConfigKey, DocumentKind};
@@ -157,7 +157,7 @@ impl Directory {
         let tenants = self.tenant_numbers();
         if !view.names_only {
             self.add_cluster_to_view(&mut view, endpoints);
-            for kind in ["Trunk", "Centre", "Country"] {
+            for kind in ["Trunk", "Centre", "Country", "Site"] {
                 self.documents
                     .of_kind_named(kind)
                     .for_each(|document| add_to_view(&mut view, document, &tenants));
@@ -269,7 +269,7 @@ pub(super) fn view_part(kind: &str, tenant_key: &str, name: &str) -> Option<Gate
         "Prompt" => Some(GatewayConfigPart::Prompt(tenant_key.to_owned(), name.to_owned())),
         "Number" => Some(GatewayConfigPart::Number(name.to_owned())),
         "Agent" => Some(GatewayConfigPart::Agent(name.to_owned())),
-        "Trunk" | "Centre" | "Country" => Some(GatewayConfigPart::Rest),
+        "Trunk" | "Centre" | "Country" | "Site" => Some(GatewayConfigPart::Rest),
         _ => None,
     }
 }
@@ -312,19 +312,25 @@ fn add_to_view(view: &mut DirectoryView, document: &Document, tenants: &BTreeMap
             view.egress_allow.extend(networks.cloned());
             view.emergency.extend_from_slice(&centre.emergency);
             view.names.extend_from_slice(&centre.names);
-            if !(centre.country.is_empty() && centre.language.is_empty()) {
-                let (shard, country, language) =
-                    (shard(), centre.country.clone(), centre.language.clone());
-                match view.shards.iter_mut().find(|place| place.shard == shard) {
-                    Some(place) => (place.country, place.language) = (country, language),
-                    None => view.shards.push(TenantLocation {
-                        shard,
-                        country,
-                        language,
-                        ..TenantLocation::default()
-                    }),
+            let Centre { country, language, site, .. } = &**centre;
+            if !(country.is_empty() && language.is_empty() && site.is_empty()) {
+                let place = TenantLocation {
+                    shard: shard(),
+                    country: country.clone(),
+                    language: language.clone(),
+                    site: site.clone(),
+                    endpoints: Vec::new(),
+                };
+                match view.shards.iter_mut().find(|known| known.shard == place.shard) {
+                    Some(known) => *known = place,
+                    None => view.shards.push(place),
                 }
             }
+        }
+        Some(document::Kind::Site(site)) => {
+            // Only the shard notifies people.
+            let site = Site { notify: Vec::new(), ..(**site).clone() };
+            view.sites.push(TenantSite { shard: shard(), site: Some(site) });
         }
         Some(document::Kind::Country(country)) => view.countries.push(country.clone()),
         // Gateways refuse the phones of a user whom they do not know.
@@ -335,11 +341,13 @@ fn add_to_view(view: &mut DirectoryView, document: &Document, tenants: &BTreeMap
                 shard: shard(),
                 ha1_md5: agent.ha1_md5.clone(),
                 ha1_sha256: agent.ha1_sha256.clone(),
+                site: agent.site.clone(),
             })
         }
         Some(document::Kind::Agent(agent)) => view.passwordless_agents.push(Credential {
             agent: agent.name.clone(),
             shard: shard(),
+            site: agent.site.clone(),
             ..Credential::default()
         }),
         // Gateways do not need the other kinds, such as queues and IVR flows.

@@ -62,6 +62,10 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Agenten dürfen Anrufe nur an externe Nummern weiterleiten oder dort rückfragen, die sie auch wählen dürfen. Notrufnummern sind immer erlaubt.',
     'Операторы могут переводить звонки и консультироваться только по тем внешним номерам, которые им разрешено набирать. Экстренные номера разрешены всегда.',
   ],
+  'centre.external_call_minutes_max': [
+    'Danach werden Anrufe an externe Teilnehmer beendet. Ohne Angabe unbegrenzt. Gilt nicht für Notrufe, Kampagnen und Rückrufe.',
+    'После этого звонок внешнему абоненту завершается. По умолчанию без ограничения. Не действует для экстренных вызовов, кампаний и обратных звонков.',
+  ],
   'centre.transfer_failed': [
     'Das Ersatzziel, wenn der weiterleitende Agent nicht mehr frei ist und der Anruf in keine Warteschlange zurückkehren kann.',
     'Резервное направление, если переводивший оператор уже не свободен и нет очереди, в которую можно вернуть звонок.',
@@ -140,7 +144,7 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Домен в заголовке From и Request-URI исходящих звонков. Если пусто — вызываемый сервер SIP. При продолжении звонка принимается TLS-сертификат на это имя.',
   ],
   'trunk.srtp': ['Ob Gespräche über diesen Trunk verschlüsselt werden.', 'Шифруется ли звук в этом транке.'],
-  'trunk.numbers': ['In diesem Format erhält der Anbieter die Nummern ausgehender Anrufe.', 'В этом формате провайдер получает номера при исходящих звонках.'],
+  'trunk.numbers': ['In diesem Format erhält der Anbieter die gewählte und die angezeigte Nummer.', 'В этом формате провайдер получает набранный номер и номер звонящего.'],
   'trunk.dtmf_mode': [
     'Wie DTMF gesendet wird und ob Inband-Töne erkannt werden. RFC 4733 und SIP INFO werden immer angenommen.',
     'Как передаётся DTMF и распознаются ли тоны в звуке. RFC 4733 и SIP INFO принимаются всегда.',
@@ -149,6 +153,50 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Für Anbieter, die Nummern wie 4930123456 senden. Nummern mit führender 0 werden weiter als gewählte Nummern gedeutet.',
     'Для провайдеров, которые передают номера вида 74951234567. Номера с 0 в начале по-прежнему разбираются как набранные.',
   ],
+  'trunk.from_user': ['Gilt für ausgehende Anrufe. Ohne Angabe die angezeigte Rufnummer.', 'Действует для исходящих звонков. По умолчанию номер звонящего.'],
+  'trunk.preferred_identity': [
+    'Sendet die Rufnummer bei ausgehenden Anrufen in diesem Header (RFC 3325).',
+    'При исходящих звонках номер передаётся в этом заголовке (RFC 3325).',
+  ],
+  'trunk.user_phone': ['Ergänzt die SIP-Adressen von Rufnummern bei ausgehenden Anrufen.', 'Дополняет SIP-адреса телефонных номеров при исходящих звонках.'],
+  'trunk.account_header': [
+    'Dieser Header, etwa X-Telnyx-Username, enthält bei jedem ausgehenden Anruf den Benutzernamen.',
+    'В этом заголовке, например X-Telnyx-Username, при каждом исходящем звонке передаётся имя пользователя.',
+  ],
+  'trunk.agent_domain': [
+    'Für Telefone, die Cordboard über dieselben Adressen erreichen. Ein Anruf mit dieser Domain im From-Header muss sich als Agent authentifizieren.',
+    'Для телефонов, которые обращаются к Cordboard с тех же адресов. Звонок с этим доменом в заголовке From должен пройти аутентификацию как оператор.',
+  ],
+  'trunk.accept_headers': [
+    'Diese Header eines INVITE oder REFER werden zu Anrufvariablen. Andere werden nicht gelesen.',
+    'Эти заголовки INVITE или REFER становятся переменными звонка. Остальные не читаются.',
+  ],
+  'trunk.send_headers': [
+    'Diese Header übermitteln Anrufvariablen an den Trunk. Andere Variablen werden nicht gesendet.',
+    'В этих заголовках транку передаются переменные звонка. Остальные переменные не отправляются.',
+  ],
+  'trunk.transfer': [
+    'Wie ein Anruf von diesem Trunk an eine Nummer desselben Trunks weitergeleitet wird.',
+    'Как звонок из этого транка переводится на номер того же транка.',
+  ],
+  'trunk.accept_refer': [
+    'Erlaubt sind nur eigene Rufnummern, Nebenstellen und Warteschlangen des Mandanten.',
+    'Допускаются только собственные номера, внутренние номера и очереди арендатора.',
+  ],
+
+  'site.street': ['Ohne Hausnummer.', 'Без номера дома.'],
+  'site.house_number': ['Die Nummer des Gebäudes.', 'Номер здания.'],
+  'site.floor': ['Die Etage, auf der die Agenten arbeiten.', 'Этаж, на котором работают операторы.'],
+  'site.room': ['Was im Gebäude sonst zum Agenten führt, etwa „Ostflügel“.', 'Что ещё поможет найти оператора в здании, например «офис 400».'],
+  'site.city': ['Die Stadt oder Gemeinde.', 'Город или населённый пункт.'],
+  'site.state': ['Bundesland, Bundesstaat oder Provinz, etwa IL.', 'Штат, провинция или регион, например IL.'],
+  'site.postal_code': ['Die Postleitzahl der Adresse.', 'Почтовый индекс адреса.'],
+  'site.notify': [
+    'Diese Adressen, etwa die des Empfangs, erfahren von jedem Notruf an diesem Standort.',
+    'На эти адреса, например адрес охраны, сообщается о каждом экстренном вызове с площадки.',
+  ],
+
+  'destination.sip': ['Der Host muss eine IP-Adresse sein.', 'Хост должен быть IP-адресом.'],
 
   'trunk-host.priority': ['Der Server mit dem niedrigsten Wert wird zuerst versucht. Ohne Angabe 1.', 'Сначала выбирается сервер с наименьшим значением. Если пусто — 1.'],
   'trunk-host.weight': ['Der Anteil an Anrufen unter Servern gleicher Priorität. Ohne Angabe 1.', 'Доля звонков среди серверов с равным приоритетом. Если пусто — 1.'],

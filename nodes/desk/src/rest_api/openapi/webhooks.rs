@@ -217,6 +217,10 @@ const ALERT: Payload = Payload {
         ("value", "AlertRecord.value"),
         ("threshold", "AlertRecord.threshold"),
         ("raised_at", "AlertRecord.raised_at_ms"),
+        ("call_id?", "EmergencyCall.call"),
+        ("emergency_number?", "EmergencyCall.number"),
+        ("location?", "EmergencyCall.location"),
+        ("callback_number?", "EmergencyCall.callback_number"),
     ],
 };
 
@@ -274,7 +278,10 @@ const fn definition(event_type: WebhookEventType) -> (&'static str, Payload) {
         Type::CampaignAttemptEnded => {
             ("A campaign's attempt to reach a contact ended.", CAMPAIGN_ATTEMPT)
         }
-        Type::AlertRaised => ("A value of a queue or an agent reached its threshold.", ALERT),
+        Type::AlertRaised => (
+            "A value of a queue or an agent reached its threshold, or an agent dialled an emergency number.",
+            ALERT,
+        ),
         Type::AlertEscalated => ("A warning became critical.", ALERT),
         Type::AlertResolved => ("The value of an alert returned to normal.", ALERT),
     }

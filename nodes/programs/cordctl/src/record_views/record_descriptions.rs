@@ -215,6 +215,8 @@ pub(crate) fn describe_call(call: &CallRecord) -> Vec<String> {
         talked.unwrap_or_default()
     )];
 
+    lines.extend(call.notices.iter().cloned());
+
     let waited =
         non_zero(call.waited_ms).map(|ms| format!("waited {} in queue", format_duration(ms)));
     let priority = (call.priority > 0).then(|| format!("priority {}", call.priority));

@@ -311,6 +311,7 @@ impl DemoPhones {
                 | EndpointEffect::Confirmed { .. }
                 | EndpointEffect::Digit { .. }
                 | EndpointEffect::Redirected { .. }
+                | EndpointEffect::ReferProgressed { .. }
                 | EndpointEffect::Bound { .. }
                 | EndpointEffect::Pinged { .. }
                 | EndpointEffect::FlowLost { .. }

@@ -111,6 +111,8 @@ zone: Europe/London
 # The simulated callers never stop, so their recordings would fill the disk.
 recording_retention_days: 7
 restrict_transfers: true
+calls_out_deny: [premium]
+external_call_minutes_max: 240
 recording_dtmf_masking: true
 recording_auto_resume_seconds: 180
 breaks: [break, Lunch, Training, Team meeting]

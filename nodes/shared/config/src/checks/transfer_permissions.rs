@@ -1,4 +1,4 @@
-//! Warns if a tenant's agents can transfer calls to numbers that they may not dial.
+//! Warns of the defaults with which a stolen agent password has no bounded cost.
 
 use std::collections::BTreeSet;
 
@@ -31,6 +31,44 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
                 consult any number, whatever their calls_out allows";
             let allowed = "restrict_transfers: true in the Centre document";
             warnings.push(field_error(sourced, field, message.to_owned(), allowed.to_owned()));
+        }
+    }
+    warnings
+}
+
+/// Returns one warning for each tenant that lets an agent or a team dial a whole country, and has no
+/// deny list or no maximum duration.
+pub(crate) fn toll_fraud_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
+    let is_wide = |calls_out: &[String]| {
+        calls_out.iter().any(|it| it == "all" || it == "national" || it == "+1")
+    };
+    let mut checked_tenants = BTreeSet::new();
+    let mut warnings = Vec::new();
+    for sourced in change.incoming {
+        let calls_out = match &sourced.document.kind {
+            Some(Kind::Agent(agent)) => &agent.calls_out,
+            Some(Kind::Team(team)) => &team.calls_out,
+            _ => continue,
+        };
+        let tenant = sourced.document.tenant.as_str();
+        if !is_wide(calls_out) || !checked_tenants.insert(tenant) {
+            continue;
+        }
+
+        let centre = tenant_settings(&change.after, tenant);
+        if !centre
+            .is_some_and(|it| !it.calls_out_deny.is_empty() && it.external_call_minutes_max > 0)
+        {
+            let message =
+                "a stolen password could call premium-rate numbers, or keep calls up for days";
+            let allowed =
+                "calls_out_deny: [premium] and external_call_minutes_max in the Centre document";
+            warnings.push(field_error(
+                sourced,
+                "calls_out",
+                message.to_owned(),
+                allowed.to_owned(),
+            ));
         }
     }
     warnings

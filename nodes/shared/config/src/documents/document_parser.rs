@@ -130,6 +130,10 @@ fn parse_kind(
         "SmsTemplate" => Kind::SmsTemplate(sms::parse_template(name, fields, diagnostics)),
         "Inbox" => Kind::Inbox(inboxes::parse_inbox(name, fields, diagnostics).into()),
         "SavedReply" => Kind::SavedReply(inboxes::parse_saved_reply(name, fields, diagnostics)),
+        "Site" => Kind::Site(super::sites::parse_site(name, fields, diagnostics).into()),
+        "Destination" => {
+            Kind::Destination(super::destinations::parse_destination(name, fields, diagnostics))
+        }
         _ => return None,
     })
 }

@@ -1,6 +1,7 @@
 //! Parses the YAML document of kind `Centre`, which holds a tenant's general settings, such as its
 //! country and time zone, and a few cluster-wide ones.
 
+use api_types::dial_policy::{DENY_CARIBBEAN, DENY_PREMIUM};
 use api_types::v1::{Centre, Document, Presentation, StarCode, StarCodeAction, document::Kind};
 use cluster_version::Feature;
 
@@ -68,10 +69,10 @@ pub(crate) fn parse_centre(
         }
     }
     fields.field_group(1, &mut centre, diagnostics);
-    centre.callback_allow =
-        parse_callback_prefixes("callback_allow", &centre.country, fields, diagnostics);
+    centre.callback_allow = parse_prefixes("callback_allow", &centre.country, fields, diagnostics);
     centre.callback_allow_premium =
-        parse_callback_prefixes("callback_allow_premium", &centre.country, fields, diagnostics);
+        parse_prefixes("callback_allow_premium", &centre.country, fields, diagnostics);
+    centre.calls_out_deny = parse_prefixes("calls_out_deny", &centre.country, fields, diagnostics);
     fields.field_group(2, &mut centre, diagnostics);
     centre.codes = parse_star_codes(&centre.results, fields, diagnostics);
     centre.log_in = parse_sso(fields, diagnostics);
@@ -230,30 +231,34 @@ fn parse_star_code(
     Some(StarCode { code, act: act.value, reason })
 }
 
-fn parse_callback_prefixes(
+fn parse_prefixes(
     field: &'static str,
     country: &str,
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Vec<String> {
     let Some(node) = fields.take(field, diagnostics) else { return Vec::new() };
-    let takes_national = field == "callback_allow";
-    let allowed =
-        if takes_national { "national, or a prefix such as +49" } else { "a prefix such as +8816" };
+    let (words, allowed): (&[&str], _) = match field {
+        "callback_allow" => (&["national"], "national, or a prefix such as +49"),
+        "calls_out_deny" => {
+            (&[DENY_PREMIUM, DENY_CARIBBEAN], "premium, caribbean, or a prefix such as +53")
+        }
+        _ => (&[], "a prefix such as +8816"),
+    };
     let mut prefixes = Vec::new();
     for (path, item) in read_one_or_more(node, field, limits::CALLBACK_PREFIXES_MAX, diagnostics) {
         let Some((text, line)) = read_text(item, &path, diagnostics) else { continue };
         let prefix = api_types::strip_formatting(&text);
         let digits = prefix.strip_prefix('+').unwrap_or(&prefix);
-        let is_national = takes_national && prefix == "national";
-        if is_national && country.is_empty() {
+        let is_word = words.contains(&prefix.as_str());
+        if is_word && prefix == "national" && country.is_empty() {
             diagnostics.report(
                 line,
                 &path,
                 "the value `national` requires the `country` field in the Centre document",
                 "a prefix such as +49, or national together with country",
             );
-        } else if is_national
+        } else if is_word
             || (1..=15).contains(&digits.len())
                 && digits.bytes().all(|digit| digit.is_ascii_digit())
         {

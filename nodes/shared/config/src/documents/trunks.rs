@@ -1,9 +1,13 @@
 //! Parses the YAML documents that define SIP trunks. Passwords are hashed and never stored.
 
 use api_types::TextFormat;
-use api_types::v1::{Document, Trunk, TrunkHost, TrunkLogin, TrunkRegistration, document::Kind};
+use api_types::v1::{
+    CarrierProfile, Document, FromUser, Trunk, TrunkHost, TrunkLogin, TrunkRegistration,
+    document::Kind,
+};
 use cluster_version::Feature;
 
+use super::trunk_headers::{HEADER_ALLOWED, is_custom_header, parse_headers};
 use super::{phone_number_parser::parse_country, sip_credentials};
 use crate::values::address_syntax::{HOST_ALLOWED, NETWORK_ALLOWED};
 use crate::yaml::{
@@ -24,7 +28,7 @@ pub(crate) const CODECS: [&str; 5] = ["pcmu", "pcma", "g722", "opus", "g729"];
 const ORIGINAL_CODEC_COUNT: usize = 2;
 /// The YAML fields of a trunk that apply only to outbound calls and are therefore rejected if the
 /// trunk has no `hosts`.
-const OUTBOUND_FIELDS: [&str; 8] = [
+const OUTBOUND_FIELDS: [&str; 14] = [
     "prefixes",
     "priority",
     "weight",
@@ -33,6 +37,12 @@ const OUTBOUND_FIELDS: [&str; 8] = [
     "registration",
     "diversion",
     "numbers",
+    "from_user",
+    "preferred_identity",
+    "user_phone",
+    "account_header",
+    "send_headers",
+    "transfer",
 ];
 
 pub(crate) fn parse_trunk(
@@ -80,8 +90,38 @@ pub(crate) fn parse_trunk(
     fields.field_group(1, &mut trunk, diagnostics);
     trunk.codecs = parse_codecs(fields, diagnostics);
     trunk.country = parse_country(fields, diagnostics);
+    trunk.accept_headers = parse_headers("accept_headers", fields, diagnostics);
+    trunk.send_headers = parse_headers("send_headers", fields, diagnostics);
     fields.scalar_fields(&mut trunk, diagnostics);
+    check_account_settings(&trunk, fields, diagnostics);
     trunk
+}
+
+/// Reports the settings that need a `login`, or that the carrier of the profile cannot accept.
+fn check_account_settings(
+    trunk: &Trunk,
+    fields: &YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) {
+    let mut report = |field: &str, message: &str, allowed: &str| {
+        diagnostics.report(fields.line_of(field).unwrap_or(fields.line()), field, message, allowed);
+    };
+    let names_account =
+        trunk.with_profile().from_user() == FromUser::Account || !trunk.account_header.is_empty();
+    if names_account && trunk.login.is_none() && !trunk.hosts.is_empty() {
+        let message = "the trunk's settings or its profile send the account's user name";
+        report("login", message, "login with user, realm and password");
+    }
+    if !trunk.account_header.is_empty() && !is_custom_header(&trunk.account_header) {
+        report("account_header", "this header cannot carry the user name", HEADER_ALLOWED);
+    }
+    if trunk.profile() == CarrierProfile::Twilio && trunk.registration.is_some() {
+        let message = "Twilio's Elastic SIP Trunking does not accept registrations";
+        report("registration", message, "no registration; enter the gateways as origination URIs");
+    }
+    if !trunk.agent_domain.is_empty() && trunk.addresses.is_empty() {
+        report("agent_domain", "the trunk accepts no inbound calls", "only with addresses");
+    }
 }
 
 /// Parses the source addresses of inbound calls. The list may be empty only if the trunk has

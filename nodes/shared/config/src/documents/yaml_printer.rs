@@ -149,6 +149,7 @@ fn print_centre(centre: &Centre) -> YamlMappingBuilder {
         .field_group(1, centre)
         .list("callback_allow", print_texts(&centre.callback_allow))
         .list("callback_allow_premium", print_texts(&centre.callback_allow_premium))
+        .list("calls_out_deny", print_texts(&centre.calls_out_deny))
         .field_group(2, centre)
         .alerts(centre.alerts.as_ref())
         .settings("interrupted_by", centre.interrupted_by.as_ref())
@@ -191,6 +192,12 @@ fn print_trunk(trunk: &Trunk) -> YamlMappingBuilder {
         .field_group(1, trunk)
         .list("codecs", print_texts(&trunk.codecs))
         .text("country", &trunk.country)
+        .map("accept_headers", trunk.accept_headers.iter().map(print_header))
+        .map("send_headers", trunk.send_headers.iter().map(print_header))
+}
+
+fn print_header(header: &api_types::v1::CallVariable) -> (String, YamlOutput) {
+    (header.name.clone(), YamlOutput::text(&header.value))
 }
 
 fn print_trunk_host(host: &TrunkHost) -> YamlOutput {
@@ -246,6 +253,13 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Inbox(inbox) => inboxes::print_inbox(inbox),
         document::Kind::SavedReply(reply) => {
             YamlMappingBuilder::document("SavedReply", &reply.name)
+        }
+        document::Kind::Site(site) => {
+            let address = YamlMappingBuilder::document("Site", &site.name).scalar_fields(&**site);
+            address.text("country", &site.country)
+        }
+        document::Kind::Destination(it) => {
+            YamlMappingBuilder::document("Destination", &it.name).text("sip", &it.sip)
         }
         document::Kind::Zone(_) | document::Kind::Country(_) => return None,
     })

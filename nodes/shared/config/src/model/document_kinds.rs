@@ -48,7 +48,7 @@ const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 28] = [
+static KINDS: [DocumentKindInfo; 30] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -244,6 +244,20 @@ static KINDS: [DocumentKindInfo; 28] = [
         name: "SavedReply",
         cli_names: ["saved-reply", "saved-replies"],
         description: "A prepared text that agents insert into their replies",
+        scope: DocumentScope::Tenant,
+        max_count: 1_000,
+    },
+    DocumentKindInfo {
+        name: "Site",
+        cli_names: ["site", "sites"],
+        description: "The address and callback number of a workplace, for emergency calls",
+        scope: DocumentScope::Tenant,
+        max_count: 20_000,
+    },
+    DocumentKindInfo {
+        name: "Destination",
+        cli_names: ["destination", "destinations"],
+        description: "An external party in the agents' directory",
         scope: DocumentScope::Tenant,
         max_count: 1_000,
     },

@@ -51,6 +51,7 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
         Some(document::Kind::Agent(agent)) => {
             collector.queues_and_skills(&agent.queues, &agent.skills);
             collector.required("team".to_owned(), "Team", &agent.team);
+            collector.required("site".to_owned(), "Site", &agent.site);
             collector.list("leads", "Team", &agent.leads);
             collector.list("excluded_queues", "Queue", &agent.excluded_queues);
             collector.list("excluded_skills", "Skill", &agent.excluded_skills);
@@ -111,8 +112,12 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
         Some(document::Kind::Centre(centre)) => collector.centre(centre),
         Some(document::Kind::Inbox(inbox)) => collector.inbox(inbox),
         Some(document::Kind::SavedReply(reply)) => collector.list("queues", "Queue", &reply.queues),
+        Some(document::Kind::Site(site)) => {
+            collector.required("callback_number".to_owned(), "Number", &site.callback_number);
+        }
         Some(
             document::Kind::Trunk(_)
+            | document::Kind::Destination(_)
             | document::Kind::Skill(_)
             | document::Kind::Calendar(_)
             | document::Kind::Zone(_)
@@ -205,6 +210,7 @@ impl<'a> ReferenceCollector<'a> {
         self.prompt("transfer_prompt".to_owned(), &centre.transfer_prompt);
         self.prompt("recording_announcement".to_owned(), &centre.recording_announcement);
         self.target("transfer_failed", centre.transfer_failed.as_ref(), false);
+        self.required("site".to_owned(), "Site", &centre.site);
 
         // The argument of these star codes is a schedule.
         let of_schedule =

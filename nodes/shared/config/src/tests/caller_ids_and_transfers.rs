@@ -85,7 +85,7 @@ fn unrestricted_transfers_warn_once_for_each_tenant() {
     let agents = "--- { kind: Agent, name: a, calls_out: national }\n--- { kind: Team, name: t, calls_out: ['030'] }";
     let warnings = apply(&mut stored, agents);
     assert!(
-        matches!(&warnings[..], [only] if only.starts_with("Agent a: calls_out: agents can transfer"))
+        matches!(&warnings[..], [transfers, fraud] if transfers.starts_with("Agent a: calls_out: agents can transfer") && fraud.contains("a stolen password"))
     );
 
     apply(
@@ -94,7 +94,8 @@ fn unrestricted_transfers_warn_once_for_each_tenant() {
     );
     assert_eq!(apply(&mut stored, "{ kind: Centre, name: main, country: DE }").len(), 1);
     let safe = format!(
-        "--- {{ kind: Centre, name: main, country: DE, restrict_transfers: true }}\n{agents}"
+        "--- {{ kind: Centre, name: main, country: DE, restrict_transfers: true, \
+ calls_out_deny: premium, external_call_minutes_max: 240 }}\n{agents}"
     );
     assert_eq!(apply(&mut stored, &safe), [""; 0]);
 }

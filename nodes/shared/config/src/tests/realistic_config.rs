@@ -10,6 +10,8 @@ const CENTRE: &str = "kind: Centre
 name: main
 title: Müller & Söhne
 restrict_transfers: true
+calls_out_deny: [premium]
+external_call_minutes_max: 240
 country: DE
 zone: Europe/Berlin
 number: 030 555 0

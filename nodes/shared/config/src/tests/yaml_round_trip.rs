@@ -371,8 +371,18 @@ impl RandomConfigGenerator {
                 .collect(),
             ..self.scalar_fields()
         };
+        let header = |name: &str, value: &str| api_types::v1::CallVariable {
+            name: name.into(),
+            value: value.into(),
+        };
+        trunk.accept_headers = vec![header("User-to-User", "null"), header("X-Account", "007")];
+        trunk.addresses.extend((!trunk.agent_domain.is_empty()).then(|| "192.0.2.8".to_owned()));
+        trunk.account_header.clear();
+
         if trunk.hosts.is_empty() {
             trunk.addresses.push("192.0.2.9".to_owned());
+            (trunk.from_user, trunk.transfer) = (0, 0);
+            (trunk.preferred_identity, trunk.user_phone) = (false, false);
             (trunk.priority, trunk.weight, trunk.options_seconds, trunk.diversion) =
                 (0, 0, 0, false);
             trunk.numbers = 0;
@@ -394,6 +404,15 @@ impl RandomConfigGenerator {
             aor: "sip:+4930@example.net".to_owned(),
             ..self.scalar_fields()
         });
+
+        trunk.send_headers.clone_from(&trunk.accept_headers);
+        trunk
+            .registration
+            .take_if(|_| trunk.profile == api_types::v1::CarrierProfile::Twilio as i32);
+        match trunk.login {
+            Some(_) => trunk.account_header = "X-User".to_owned(),
+            None => (trunk.profile, trunk.from_user) = (0, 0),
+        }
         trunk
     }
 
@@ -522,6 +541,8 @@ impl RandomConfigGenerator {
             log_in: self.0.bool().then(|| self.provider()),
             codes,
             interrupted_by: self.interruption_rules(),
+            calls_out_deny: ["premium", "+53", "007"].map(str::to_owned)[..self.0.usize(0..4)]
+                .to_vec(),
             ..self.scalar_fields()
         }
     }
@@ -576,7 +597,24 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..28) {
+        let kind = match self.0.u8(0..30) {
+            28 => document::Kind::Site(Box::new(api_types::v1::Site {
+                name: self.name(),
+                street: "Straße des 17. Juni: #1".to_owned(),
+                city: "no".to_owned(),
+                country: "DE".to_owned(),
+                callback_number: "+4930555000".to_owned(),
+                ..self.scalar_fields()
+            })),
+            29 => {
+                let (number, sip) = [("007", ""), ("", "sip:desk@192.0.2.1")][self.0.usize(0..2)];
+                let name = format!("to-{}", self.0.u8(..));
+                document::Kind::Destination(api_types::v1::Destination {
+                    name,
+                    number: number.into(),
+                    sip: sip.into(),
+                })
+            }
             25 => document::Kind::Queue(self.text_queue().into()),
             26 => document::Kind::Inbox(self.inbox().into()),
             27 => document::Kind::SavedReply(self.saved_reply()),

@@ -95,8 +95,12 @@ impl Event {
                 (call_id(change.conversation), data)
             }
             Kind::Alert(alert) => {
+                let emergency = alert.emergency_call.as_deref();
                 let data = json!({
-                    "call_id": null,
+                    "call_id": emergency.map(|it| &it.call),
+                    "emergency_number": emergency.map(|it| &it.number),
+                    "location": emergency.map(|it| &it.location),
+                    "callback_number": emergency.map(|it| &it.callback_number),
                     "queue": alert.queue,
                     "agent": alert.agent,
                     "metric": alert.metric().word(),

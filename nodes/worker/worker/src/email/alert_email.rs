@@ -17,6 +17,9 @@ struct AlertEmailTexts {
     /// The names of the metrics, in the order of [`AlertMetric::all`].
     metrics: [&'static str; 7],
     threshold: &'static str,
+    emergency_call: &'static str,
+    no_location: &'static str,
+    callback_number: &'static str,
     omitted: &'static str,
     zone: &'static str,
 }
@@ -37,6 +40,9 @@ const fn texts_for(language: Language) -> AlertEmailTexts {
                 "time on a break",
             ],
             threshold: "threshold",
+            emergency_call: "Emergency call",
+            no_location: "location unknown",
+            callback_number: "callback number",
             omitted: "Further events",
             zone: "Time zone",
         },
@@ -54,6 +60,9 @@ const fn texts_for(language: Language) -> AlertEmailTexts {
                 "Pausenzeit",
             ],
             threshold: "Schwellenwert",
+            emergency_call: "Notruf",
+            no_location: "Standort unbekannt",
+            callback_number: "Rückrufnummer",
             omitted: "Weitere Ereignisse",
             zone: "Zeitzone",
         },
@@ -71,6 +80,9 @@ const fn texts_for(language: Language) -> AlertEmailTexts {
                 "durée de la pause",
             ],
             threshold: "seuil",
+            emergency_call: "Appel d’urgence",
+            no_location: "lieu inconnu",
+            callback_number: "numéro de rappel",
             omitted: "Autres événements",
             zone: "Fuseau horaire",
         },
@@ -88,6 +100,9 @@ const fn texts_for(language: Language) -> AlertEmailTexts {
                 "время перерыва",
             ],
             threshold: "порог",
+            emergency_call: "Экстренный вызов",
+            no_location: "местоположение неизвестно",
+            callback_number: "номер для обратного звонка",
             omitted: "Других событий",
             zone: "Часовой пояс",
         },
@@ -101,15 +116,15 @@ pub(super) fn compose(from: &Address, task: &AlertEmailTask) -> Result<Message, 
     let zone = TimeZone::from_name(&task.zone).unwrap_or_else(TimeZone::utc);
 
     let mut text = String::new();
-    let mut most_serious: Option<(AlertSeverity, String)> = None;
+    let mut most_serious: Option<((bool, AlertSeverity), String)> = None;
     for (line, title) in digest.lines.iter().zip(&task.titles) {
         let Some(record) = &line.record else { continue };
         let description = describe(record, title, &texts);
-        let offset =
-            i32::try_from(zone.offset((line.at_ms / 1_000).cast_signed())).unwrap_or_default();
-        text += &format!("{}  {description}\r\n", config::format_local_minute(line.at_ms, offset));
+        let at_ms = record.emergency_call.as_ref().map_or(line.at_ms, |call| call.dialled_at_ms);
+        let offset = i32::try_from(zone.offset((at_ms / 1_000).cast_signed())).unwrap_or_default();
+        text += &format!("{}  {description}\r\n", config::format_local_minute(at_ms, offset));
 
-        let severity = current_severity(record);
+        let severity = (record.emergency_call.is_some(), current_severity(record));
         if most_serious.as_ref().is_none_or(|(highest, _)| severity > *highest) {
             most_serious = Some((severity, description));
         }
@@ -146,6 +161,15 @@ fn current_severity(record: &AlertRecord) -> AlertSeverity {
 /// Describes an event, such as `Warning: Billing, longest wait 1:02 (threshold 1:00)`.
 fn describe(record: &AlertRecord, title: &str, texts: &AlertEmailTexts) -> String {
     let title: String = title.chars().filter(|letter| !letter.is_control()).collect();
+    if let Some(call) = &record.emergency_call {
+        let location = if call.location.is_empty() { texts.no_location } else { &call.location };
+        let callback = format!("{} {}", texts.callback_number, call.callback_number);
+        return format!(
+            "{} {}: {title}, {location} ({callback})",
+            texts.emergency_call, call.number
+        );
+    }
+
     let metric = record.metric();
     let mut names = AlertMetric::all().zip(texts.metrics);
     let name = names.find(|(known, _)| *known == metric).map_or("", |(_, name)| name);

@@ -283,7 +283,7 @@ stored! {
     }
 }
 
-stored_enum!(TransferKind { Blind, Forward, Overflow, Dialled } else "invalid call transfer kind");
+stored_enum!(TransferKind { Blind, Forward, Overflow, Dialled, EmergencyCallback } else "invalid call transfer kind");
 
 stored! {
     Conversation as SavedConversation {

@@ -1,8 +1,10 @@
 //! The snapshot format of call legs.
 
+use core_types::v1::CallVariable;
+
 use crate::call_store::call_leg::MovedLegOrigin;
 use crate::call_store::{
-    AudioMix, CallLeg, DesiredLegState, PhoneRingTarget, PromptKind, ReleaseReason,
+    AudioMix, CallLeg, DesiredLegState, DialDetails, PhoneRingTarget, PromptKind, ReleaseReason,
 };
 use crate::config_document::Srtp;
 use crate::snapshot_encoding::{Corrupt, Result, SnapshotValue};
@@ -87,6 +89,9 @@ message! {
         replaces: optional string = 2,
         srtp: int32 = 3, // Since cluster version 7.
         caller_id: optional string = 4, // Since cluster version 8.
+        agent: string = 930, // Since cluster version 16.
+        variables: repeated message<CallVariable> = 931, // Since cluster version 16.
+        may_hand_back: bool = 932, // Since cluster version 16.
     }
 
     SavedCancelledInvite {
@@ -143,16 +148,29 @@ fn restore_desired(
 
 /// Returns the options of a ringing leg's INVITE, or `None` if no option is set.
 fn save_options(desired: &DesiredLegState) -> Option<SavedInviteOptions> {
-    let (path, replaces, srtp, caller_id) = match desired {
+    let options = match desired {
         DesiredLegState::Ring(PhoneRingTarget { contact: _, path, replaces, srtp }) => {
-            (path.save(), replaces.save(), i32::from(*srtp), None)
+            SavedInviteOptions {
+                path: path.save(),
+                replaces: replaces.save(),
+                srtp: i32::from(*srtp),
+                ..SavedInviteOptions::default()
+            }
         }
-        DesiredLegState::Dial { target: _, replaces, caller_id } => {
-            (None, replaces.save(), 0, caller_id.save())
+        DesiredLegState::Dial { target: _, caller_id, details } => {
+            let DialDetails { replaces, agent, variables, may_hand_back } =
+                details.as_deref().cloned().unwrap_or_default();
+            SavedInviteOptions {
+                replaces: replaces.save(),
+                caller_id: caller_id.save(),
+                agent,
+                variables,
+                may_hand_back,
+                ..SavedInviteOptions::default()
+            }
         }
         _ => return None,
     };
-    let options = SavedInviteOptions { path, replaces, srtp, caller_id };
     (options != SavedInviteOptions::default()).then_some(options)
 }
 
@@ -176,11 +194,14 @@ fn restore_ring(contact: String, options: Option<SavedInviteOptions>) -> Desired
 }
 
 fn restore_dial(target: String, options: Option<SavedInviteOptions>) -> DesiredLegState {
-    let SavedInviteOptions { replaces, caller_id, .. } = options.unwrap_or_default();
+    let SavedInviteOptions { replaces, caller_id, agent, variables, may_hand_back, .. } =
+        options.unwrap_or_default();
+    let details =
+        DialDetails { replaces: replaces.map(Into::into), agent, variables, may_hand_back };
     DesiredLegState::Dial {
         target: target.into(),
-        replaces: replaces.map(Into::into),
         caller_id: caller_id.map(Into::into),
+        details: details.boxed(),
     }
 }
 

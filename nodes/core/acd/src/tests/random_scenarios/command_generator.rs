@@ -109,6 +109,7 @@ impl RandomScenario {
                     tenure: owner_epoch,
                     moved_to,
                     sound,
+                    is_handed_back: self.has_call_data() && self.rng.u8(..) < 30,
                     ..EndLeg::default()
                 })
             }
@@ -228,7 +229,21 @@ impl RandomScenario {
                 call,
                 leg,
                 tenure: owner_epoch,
+                variables: self.header_variables(),
+                trunk_target: if self.has_call_data() {
+                    self.text(&["", "100", "a1", "+493"])
+                } else {
+                    String::new()
+                },
             }),
+            965..969 if self.has_call_data() => {
+                Kind::ReportEmergencyCall(core_types::v1::ReportEmergencyCall {
+                    call,
+                    agent: format!("a{}", self.rng.u8(..8)),
+                    is_standalone: self.rng.bool(),
+                    ..Default::default()
+                })
+            }
             965..975 => {
                 Kind::HoldLeg(HoldLeg { call, leg, tenure: owner_epoch, held: self.rng.bool() })
             }
@@ -500,6 +515,20 @@ impl RandomScenario {
             sip_call_id: self.calls_created.to_string(),
             forwarded_from: if self.calls_created.is_multiple_of(5) { "+4930" } else { "" }.into(),
             forwarded_from_withheld: self.calls_created.is_multiple_of(10),
+            variables: self.header_variables(),
+            is_emergency_callback: self.calls_created.is_multiple_of(7),
         })
+    }
+
+    fn has_call_data(&self) -> bool {
+        Feature::TrunkCallData.is_enabled(self.tenant.cx.cluster_version)
+    }
+
+    fn header_variables(&mut self) -> Vec<CallVariable> {
+        if !self.has_call_data() || self.rng.bool() {
+            return Vec::new();
+        }
+        let name = self.text(&["account", "caller-verification", "caller-name", "bad name"]);
+        vec![CallVariable { name, value: self.text(&["failed", "a\nb"]) }]
     }
 }

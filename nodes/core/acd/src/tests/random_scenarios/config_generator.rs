@@ -697,6 +697,10 @@ impl RandomScenario {
         if self.tenant.cx.cluster_version >= 10 && self.rng.bool() {
             (centre.results, centre.breaks) = (vec!["sold".to_owned()], vec!["lunch".to_owned()]);
         }
+        if self.tenant.cx.cluster_version >= 16 {
+            centre.external_call_minutes_max = self.rng.u32(0..3);
+            centre.emergency = vec!["+499".to_owned()];
+        }
         centre
     }
 

@@ -64,8 +64,10 @@ impl GoldenScriptRunner {
                     "" => String::new(),
                     reason => format!(", recording missed: {reason}"),
                 };
+                let notices: Vec<_> = call.notices.iter().map(|it| format!("; {it}")).collect();
+                let notices = notices.concat();
                 format!(
-                    "c{} {} by {}{agent}{team}: waited {}, talked {}, offers {}{region}{missed}",
+                    "c{} {} by {}{agent}{team}: waited {}, talked {}, offers {}{region}{missed}{notices}",
                     call.call,
                     CallOutcome::from_number(call.outcome)
                         .expect("the CDR has a known outcome")

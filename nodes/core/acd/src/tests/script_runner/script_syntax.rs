@@ -252,3 +252,14 @@ fn fill<'a>(message: &mut dyn Fields, settings: impl Iterator<Item = (&'a str, &
         }
     }
 }
+
+/// Parses the variables from SIP headers, such as `account:4711,result:paid`.
+pub(super) fn header_variables(text: &str) -> Vec<core_types::v1::CallVariable> {
+    let pairs = text.split(',').filter_map(|pair| pair.split_once(':'));
+    pairs
+        .map(|(name, value)| core_types::v1::CallVariable {
+            name: name.into(),
+            value: value.into(),
+        })
+        .collect()
+}

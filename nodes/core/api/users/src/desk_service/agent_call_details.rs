@@ -78,7 +78,7 @@ impl DeskService {
 
 /// Lists the tenant's voice queues and its text queues.
 pub(super) fn queues_by_channel(user: &AuthenticatedUser) -> (Vec<TextQueue>, Vec<TextQueue>) {
-    let queues = user.queue_titles().map(|(name, title)| {
+    let queues = user.titles_of("Queue").map(|(name, title)| {
         let queue = user.queue(&name);
         let own = queue.filter(|_| user.queues().contains(&name));
         let script = own.map(|queue| queue.script.clone()).unwrap_or_default();
@@ -89,7 +89,7 @@ pub(super) fn queues_by_channel(user: &AuthenticatedUser) -> (Vec<TextQueue>, Ve
 
 /// Lists the queues that have their own dispositions.
 pub(super) fn queue_dispositions(user: &AuthenticatedUser) -> Vec<QueueDispositions> {
-    let lists = user.queue_titles().filter_map(|(queue, _)| {
+    let lists = user.titles_of("Queue").filter_map(|(queue, _)| {
         let dispositions = user.queue(&queue)?.dispositions.clone();
         (!dispositions.is_empty()).then_some(QueueDispositions { queue, dispositions })
     });

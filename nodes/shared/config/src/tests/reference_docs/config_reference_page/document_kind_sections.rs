@@ -18,6 +18,7 @@ use super::{
 use crate::{
     BUILT_IN_PROMPTS, DocumentKind,
     documents::routing_rules::{DTMF_ACTIONS, EXIT_ACTIONS, JOIN_ACTIONS, OVERFLOW_ACTIONS},
+    documents::trunk_headers::HEADERS_MAX,
     documents::trunks::CODECS,
     limits,
     yaml::yaml_key_aliases::standard_action,
@@ -90,6 +91,8 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
                     .with_default("shared"),
             ]
         }
+        "Site" => vec![row("country", "Site.country", country()).required()],
+        "Destination" => vec![row("sip", "Destination.sip", formatted("sip-uri", "SIP URI"))],
         "Team" => membership("Team"),
         "Report" => vec![
             row("only", "Report.only", one_or_more(name(), limits::REPORT_NAMES_MAX)),
@@ -313,7 +316,16 @@ pub(super) fn trunk(page: &mut ConfigReferencePage, kind: DocumentKind) {
         row("codecs", "Trunk.codecs", one_or_more(words(CODECS), None)),
         row("country", "Trunk.country", country()),
     ];
-    page.kind(kind, &[first, scalar_rows("Trunk")].concat());
+    let headers = ["accept_headers", "send_headers"].map(|field| {
+        let header = formatted("sip-header", "header");
+        row(
+            field,
+            &format!("Trunk.{field}"),
+            mapping(header, name().worded("variable"), HEADERS_MAX),
+        )
+    });
+    page.kind(kind, &[first, scalar_rows("Trunk"), headers.into()].concat());
+
     let host = row("host", "TrunkHost.host", TextFormat::Host.into()).required();
     page.nested("Trunk host", "TrunkHost", &[vec![host], scalar_rows("TrunkHost")].concat());
     let names = vec![
@@ -420,6 +432,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
             "Centre.callback_allow_premium",
             prefixes(limits::CALLBACK_PREFIXES_MAX),
         ),
+        row("calls_out_deny", "Centre.calls_out_deny", prefixes(limits::CALLBACK_PREFIXES_MAX)),
         row("alerts", "Centre.alerts", section("alert-settings", "alert settings")),
         row("interrupted_by", "Centre.interrupted_by", section("interruption-rules", "rules")),
         row("sso", "Centre.log_in", section("single-sign-on", "SSO settings")),

@@ -15,11 +15,14 @@ use super::{
 use crate::{limits, values::time_syntax::DisplayDuration, yaml::yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 39] = [
+const REFERENCES: [(&str, &str); 42] = [
     ("Agent.excluded_queues", "Queue"),
     ("Agent.excluded_skills", "Skill"),
     ("Agent.leads", "Team"),
+    ("Agent.site", "Site"),
     ("Agent.team", "Team"),
+    ("Centre.site", "Site"),
+    ("Site.callback_number", "Number"),
     ("Caller.agent", "Agent"),
     ("Caller.language", "Skill"),
     ("Caller.queue", "Queue"),
@@ -182,7 +185,10 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
     {
         found = found.required();
     }
-    let required_for_messages = [
+    let required = [
+        "Site.street",
+        "Site.city",
+        "Site.callback_number",
         "EmailSettings.address",
         "Inbox.type",
         "InboxRoute.queue",
@@ -195,7 +201,7 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
         "SmsStep.template",
         "SmsTemplate.text",
     ];
-    found.is_required |= required_for_messages.contains(&source.as_str());
+    found.is_required |= required.contains(&source.as_str());
     if matches!(field.form, Form::Enum(_)) {
         found = found.with_values(lookup(&source).0.type_name);
     }

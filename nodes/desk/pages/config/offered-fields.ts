@@ -1,0 +1,22 @@
+// Keeps the forms from offering settings that the cluster rejects until its upgrade is finished.
+import { hasTelephonySettings } from '../api/cluster-version.ts';
+import type { Session } from '../api/types.ts';
+import type { FieldSchema } from './schema.ts';
+
+/** The fields that need cluster version 16, by section. */
+const TELEPHONY_KEYS: Record<string, string[]> = {
+  agent: ['site'],
+  centre: ['site', 'calls_out_deny', 'external_call_minutes_max'],
+  trunk: ['profile', 'from_user', 'preferred_identity', 'user_phone', 'account_header', 'agent_domain', 'accept_headers', 'send_headers', 'transfer', 'accept_refer'],
+};
+
+/** Returns the fields, and the values of their enums, that the cluster accepts. */
+export function offeredFields(fields: readonly FieldSchema[], session: Session | undefined): readonly FieldSchema[] {
+  if (session && hasTelephonySettings(session)) return fields;
+
+  return fields.filter(({ section, key }) => !TELEPHONY_KEYS[section]?.includes(key)).map((field) => {
+    const { section, key, value } = field;
+    if (section !== 'trunk' || key !== 'numbers' || value.type !== 'enum') return field;
+    return { ...field, value: { ...value, values: value.values.filter((format) => format !== 'international-digits') } };
+  });
+}
