@@ -127,6 +127,12 @@ impl RecordingArchive {
         markers.map_err(|error| mtls::describe_transport_error(&error))
     }
 
+    /// Returns every marker in this worker's stores.
+    pub(crate) async fn all_store_markers(&self, database_id: &str) -> Result<Vec<String>, String> {
+        let markers = self.resources.store.all_markers(database_id).await;
+        markers.map_err(|error| mtls::describe_transport_error(&error))
+    }
+
     /// Expects the markers that the database has for this worker's folders.
     pub(crate) async fn recall_store_markers(&self) -> Result<(), history_db::Error> {
         self.resources.store.recall_markers(&self.resources.database).await

@@ -71,11 +71,13 @@ impl TaskExecutor {
             let _ = timeout(POLL_INTERVAL, archive.note_store_markers()).await;
         }
 
-        // A worker that is alone can only tell that its own marker is back.
-        let was_missing =
-            |it: &String| self.wrong_store() == Some(store_markers::describe_missing(it));
-        if missing.is_none() && others.is_empty() && !own.iter().any(was_missing) {
-            return Ok(());
+        // A worker that is alone can only tell that the missing marker is back, which need not be the oldest.
+        if missing.is_none() && others.is_empty() {
+            let Some(cause) = self.wrong_store() else { return Ok(()) };
+            let present = archive.all_store_markers(database_id).await?;
+            if !present.iter().any(|it| store_markers::describe_missing(it) == cause) {
+                return Ok(());
+            }
         }
         let cause = missing.as_deref().map(store_markers::describe_missing);
         self.metrics

@@ -165,6 +165,13 @@ fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::
     ensure!(has_file()?);
     fs::create_dir(&other)?;
 
+    // Two comparisons can each write a marker, and the database may have the newer one.
+    let markers = fs::read_dir(mount.join("recordings/markers"))?.next().context("a folder")??;
+    let add_older_marker = || {
+        let folder = other.join("recordings/markers").join(markers.file_name());
+        fs::write(folder.join("000000000000001-00000000"), "")
+    };
+
     swap()?;
     ensure!(!cluster.cordctl(&delete)?.status.success(), "the bare folder took the deletion");
     it.wait_for_status("dependencies", "is not the cluster's store")?;
@@ -179,6 +186,7 @@ fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::
     let doctor = String::from_utf8(cluster.cordctl(&["doctor"])?.stdout)?;
     ensure!(doctor.contains("is not the cluster's") && !doctor.contains("read it back"), doctor);
 
+    add_older_marker()?;
     swap()?;
     wait_for("the audio is deleted", || {
         cluster.cordctl(&delete).ok()?;

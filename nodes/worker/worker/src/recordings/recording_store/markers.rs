@@ -3,7 +3,7 @@
 use futures::TryStreamExt as _;
 use health::store_markers;
 use history_db::Database;
-use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload, path::Path};
+use object_store::{Error, ObjectStoreExt as _, PutPayload, path::Path};
 
 use super::{Location, RecordingStore};
 
@@ -17,9 +17,7 @@ impl RecordingStore {
         for is_chunk_store in [false, true] {
             let Some(location) = self.marked_location(is_chunk_store) else { continue };
             let folder = store_markers::folder(is_chunk_store, database_id);
-            let listing = location.objects.list(Some(&Path::from(folder.as_str())));
-            let found: Vec<ObjectMeta> = listing.try_collect().await?;
-            let found = found.iter().map(|object| object.location.to_string()).min();
+            let found = list_markers(location, &folder).await?;
 
             // A bare folder must not become the store, but one that is mounted late has an older marker.
             let marker = match found.into_iter().chain(location.lost_marker().await).min() {
@@ -33,6 +31,20 @@ impl RecordingStore {
             };
             location.remember_marker(&marker);
             markers.push(marker);
+        }
+        Ok(markers)
+    }
+
+    /// Returns every marker. A location has several if they were written at the same time.
+    pub(in crate::recordings) async fn all_markers(
+        &self,
+        database_id: &str,
+    ) -> Result<Vec<String>, Error> {
+        let mut markers = Vec::new();
+        for is_chunk_store in [false, true] {
+            let Some(location) = self.marked_location(is_chunk_store) else { continue };
+            let folder = store_markers::folder(is_chunk_store, database_id);
+            markers.extend(list_markers(location, &folder).await?);
         }
         Ok(markers)
     }
@@ -79,4 +91,9 @@ impl RecordingStore {
     const fn marked_location(&self, is_chunk_store: bool) -> Option<&Location> {
         if is_chunk_store { self.chunk_store.as_ref() } else { Some(&self.main) }
     }
+}
+
+async fn list_markers(location: &Location, folder: &str) -> Result<Vec<String>, Error> {
+    let listing = location.objects.list(Some(&Path::from(folder)));
+    listing.map_ok(|object| object.location.to_string()).try_collect().await
 }
