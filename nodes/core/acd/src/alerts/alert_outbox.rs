@@ -29,8 +29,12 @@ impl AlertOutboxes {
             return;
         }
         let outbox = self.0.entry(to).or_default();
-        if is_urgent(&line) && outbox.sending.is_none() {
-            outbox.due_ms = line.at_ms;
+        if is_urgent(&line) {
+            // An earlier e-mail that has failed goes first, so its pauses start again.
+            outbox.attempts = outbox.attempts.min(1);
+            if outbox.ask == 0 {
+                outbox.due_ms = line.at_ms;
+            }
         }
         let next = outbox.next.get_or_insert_default();
         next.lines.push(line);

@@ -6,7 +6,9 @@ use core_types::v1::{
 use router::{AssignmentStage, Rng};
 
 use super::consultations::{end_consultation, set_consultation_stage};
-use super::dial_permissions::{is_emergency_number, may_transfer_to};
+use super::dial_permissions::{
+    AT_OUTBOUND_LIMIT, has_room_for_own_call, is_emergency_number, may_transfer_to,
+};
 use super::transfers::connected_call;
 use super::{CallHooks, connect_party, end_call, resume};
 use crate::call_store::{
@@ -77,6 +79,12 @@ fn drop_customer(cx: &mut Context<impl CallHooks>, key: CallKey, agent: AgentKey
         && !may_transfer_to(cx, agent, &Target::Sip(address.to_string()))
     {
         return wrong_state("the agent may talk to this destination only together with a customer");
+    }
+    if let ConnectedParty::External(address) = party
+        && call.placed_by.as_ref() != Some(cx.router[agent].name())
+        && !has_room_for_own_call(cx, agent, address)
+    {
+        return wrong_state(AT_OUTBOUND_LIMIT);
     }
 
     continue_without_customer(cx, key, agent, "agent");

@@ -14,6 +14,9 @@ use crate::tenant_limits::CAPACITY_MAX;
 /// The minimum length of a mobile's number. Emergency and service numbers are shorter.
 const MOBILE_DIGITS_MIN: usize = 7;
 
+pub(super) const AT_OUTBOUND_LIMIT: &str =
+    "the agent has reached their limit of external calls or of daily minutes";
+
 /// Returns the caller ID for an agent's external calls: the agent's own number, or else the tenant's.
 pub(crate) fn outbound_caller_id(cx: &Context, agent: AgentKey) -> Name {
     match cx.router[agent].policy.number.as_str() {
@@ -52,6 +55,13 @@ pub(crate) fn dial_refusal(
         return Some(ReleaseReason::Forbidden);
     }
     is_at_outbound_limit(cx, agent, &permissions, 0).then_some(ReleaseReason::OutboundLimit)
+}
+
+/// Returns true if the agent's limits leave room for a call to `address` that grows out of another.
+pub(super) fn has_room_for_own_call(cx: &Context, agent: AgentKey, address: &str) -> bool {
+    !Feature::PlacedCallLimits.is_enabled(cx.cluster_version)
+        || is_emergency_number(cx, address)
+        || !is_at_outbound_limit(cx, agent, &dial_permissions(cx, agent), 0)
 }
 
 /// Returns true if the agent's permissions and outbound limits allow another call to their mobile.
@@ -174,6 +184,14 @@ pub(crate) fn check_transfer_allowed(
     let is_restricted = cx.centre.restrict_transfers || cx.calls[key].is_internal() || has_left;
     if is_restricted && !may_transfer_to(cx, agent, target) || is_denied_target(cx, target) {
         return wrong_state("the agent is not allowed to call this destination");
+    }
+
+    // An emergency call has not been checked against the limits, and must not be a way round them.
+    let call = &cx.calls[key];
+    let is_unchecked = call.placed_by.is_some() && is_emergency_number(cx, &call.number);
+    let external = external_address(cx, target).filter(|_| is_unchecked);
+    if external.is_some_and(|address| !has_room_for_own_call(cx, agent, address)) {
+        return wrong_state(AT_OUTBOUND_LIMIT);
     }
     Ok(())
 }
