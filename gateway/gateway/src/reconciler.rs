@@ -269,6 +269,7 @@ impl LegReconciler {
         view: Arc<ClusterConfigView>,
     ) -> Self {
         let egress = Arc::new(EgressPolicy::from_view(&view, &config.own_addresses));
+
         Self {
             config,
             endpoint,

@@ -90,7 +90,10 @@ pub(crate) struct SipAccessLookup {
 
 impl DidAndAuthLookup for SipAccessLookup {
     fn phone_owner(&self, flow: TransportFlow) -> Option<RegisteredAgent> {
-        self.phones.lookup(self.now_ms, flow)
+        // An SBC may send everything from one port, which then identifies nobody.
+        let trunk = self.view.trunk_of(flow.remote.ip());
+        let is_shared = trunk.is_some_and(|trunk| !trunk.agent_domain.is_empty());
+        self.phones.lookup(self.now_ms, flow).filter(|_| !is_shared)
     }
 
     fn is_emergency(&self, number: &str) -> bool {

@@ -82,6 +82,7 @@ fn pidf(address: &CivicAddress) -> String {
 }
 
 fn escape(text: &str) -> String {
-    let printable: String = text.chars().filter(|c| !is_unsafe_char(*c)).collect();
+    let is_xml = |c: &char| !is_unsafe_char(*c) && !matches!(c, '\u{fffe}' | '\u{ffff}');
+    let printable: String = text.chars().filter(is_xml).collect();
     printable.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -12,12 +12,20 @@ use super::{
 };
 use crate::{egress_policy::uri_address, trunk_config::TrunkConfig, trunks::lock_trunks};
 
-/// A REFER that a caller's leg has sent, and whose result is not known yet.
+/// A REFER on a caller's leg whose result is not known yet.
 pub(super) struct HandBack {
     /// The leg that is dialled after all if the trunk refuses.
     ordered_leg: MediaLegId,
     dial: v1::DialOut,
-    is_accepted: bool,
+    stage: HandBackStage,
+}
+
+#[derive(PartialEq, Eq)]
+enum HandBackStage {
+    /// The call has only just been answered.
+    AwaitingAck,
+    Sent,
+    Accepted,
 }
 
 impl LegReconciler {
@@ -40,6 +48,12 @@ impl LegReconciler {
             return false;
         };
 
+        let pending = |stage| HandBack { ordered_leg, dial: dial.clone(), stage };
+        if self.endpoint.awaits_ack(caller) {
+            self.hand_backs.insert(key(caller), pending(HandBackStage::AwaitingAck));
+            return true;
+        }
+
         let now = TimestampMs(now_ms);
         let headers = trunk.headers.write(&dial.variables);
         let is_redirected = self.endpoint.redirect(now, caller, &target, &headers.kept);
@@ -52,10 +66,25 @@ impl LegReconciler {
         if is_redirected {
             self.end_handed_back_leg(ordered_leg);
         } else {
-            let dial = v1::DialOut { hand_back_leg: 0, ..dial.clone() };
-            self.hand_backs.insert(key(caller), HandBack { ordered_leg, dial, is_accepted: false });
+            self.hand_backs.insert(key(caller), pending(HandBackStage::Sent));
         }
         true
+    }
+
+    /// Continues a hand-back that has waited for the caller's ACK.
+    pub(super) fn resume_hand_back(&mut self, now_ms: u64, caller: LegId) {
+        let stage = self.hand_backs.get(&key(caller)).map(|it| &it.stage);
+        if stage == Some(&HandBackStage::AwaitingAck)
+            && let Some(it) = self.take_wanted_hand_back(caller)
+        {
+            self.dial(now_ms, it.ordered_leg, caller.tenant, &it.dial);
+        }
+    }
+
+    /// Removes a leg's hand-back, and returns it unless the shard has given up on the target.
+    fn take_wanted_hand_back(&mut self, caller: LegId) -> Option<HandBack> {
+        let hand_back = self.hand_backs.remove(&key(caller))?;
+        self.legs.get(&hand_back.ordered_leg)?.is_active().then_some(hand_back)
     }
 
     /// Returns the URI of a target on `trunk`, if a call to it would leave by that trunk.
@@ -86,16 +115,16 @@ impl LegReconciler {
         caller: LegId,
         progress: ReferProgress,
     ) {
-        if progress == ReferProgress::Accepted {
-            self.hand_backs.entry(key(caller)).and_modify(|it| it.is_accepted = true);
+        // After a failover, the trunk may be working on the REFER of the failed gateway.
+        let has_moved = self.legs.get(&key(caller)).is_some_and(|leg| leg.owner_epoch > 0);
+        if progress == ReferProgress::Accepted
+            || progress == ReferProgress::AnotherPending && has_moved
+        {
+            self.hand_backs.entry(key(caller)).and_modify(|it| it.stage = HandBackStage::Accepted);
             return;
         }
 
-        // The shard may have given up on the target, or the REFER may be that of a failed gateway.
-        let is_waiting =
-            |it: &HandBack| self.legs.get(&it.ordered_leg).is_some_and(|leg| leg.is_active());
-        let waiting = self.hand_backs.remove(&key(caller)).filter(is_waiting);
-        match (progress, waiting) {
+        match (progress, self.take_wanted_hand_back(caller)) {
             (ReferProgress::Finished(..300), Some(it)) => self.end_handed_back_leg(it.ordered_leg),
             // The caller is talking to the target, and no longer hears this call.
             (ReferProgress::Finished(..300), None) => {
@@ -104,7 +133,10 @@ impl LegReconciler {
             (ReferProgress::Finished(status), Some(it)) => {
                 self.on_leg_ended(it.ordered_leg, failure_cause(status), status);
             }
-            (_, Some(it)) => self.dial(now_ms, it.ordered_leg, caller.tenant, &it.dial),
+            (_, Some(it)) => {
+                let dial = v1::DialOut { hand_back_leg: 0, ..it.dial };
+                self.dial(now_ms, it.ordered_leg, caller.tenant, &dial);
+            }
             (_, None) => {}
         }
     }
@@ -113,7 +145,7 @@ impl LegReconciler {
     /// hanging up.
     pub(super) fn settle_hand_back(&mut self, caller: MediaLegId, cause: LegEndCause) {
         if let Some(hand_back) = self.hand_backs.remove(&caller)
-            && hand_back.is_accepted
+            && hand_back.stage == HandBackStage::Accepted
             && cause == LegEndCause::Hangup
         {
             self.end_handed_back_leg(hand_back.ordered_leg);

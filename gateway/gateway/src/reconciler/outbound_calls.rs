@@ -23,6 +23,9 @@ use crate::trunks::{
 
 /// Index of the SIP worker that sends the trunks' OPTIONS and REGISTER requests.
 const TRUNK_WORKER: usize = 0;
+/// How long a carrier may take to report progress on an emergency call before another host gets it.
+/// An analogue trunk to an answering point can need ten seconds.
+const EMERGENCY_PROGRESS_MS: u64 = 15_000;
 /// The headers that ask a phone to answer by itself. Phones differ in which one they honour. The
 /// syntax requires a URI, which phones do not use.
 const AUTO_ANSWER_HEADERS: [(&str, &str); 2] = [
@@ -211,7 +214,11 @@ impl LegReconciler {
             drop(trunks);
 
             // Keep the call and the remaining routes, so that a failure can continue on the next one.
-            let (invite, dropped) = route.invite(&call);
+            let (mut invite, dropped) = route.invite(&call);
+            let has_other_host = remaining_routes.iter().any(|it| !it.omits_location);
+            if policy == DialPolicy::Emergency && has_other_host {
+                invite.progress_timeout_ms = Some(EMERGENCY_PROGRESS_MS);
+            }
             leg.dtmf_mode = route.trunk.dtmf_mode;
             let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
             let attempt = OutboundCallAttempt {

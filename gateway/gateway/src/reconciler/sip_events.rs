@@ -502,6 +502,7 @@ impl LegReconciler {
     fn on_confirmed(&mut self, now_ms: u64, id: LegId, dialog_state: Vec<u8>) {
         self.mark_reachable(now_ms, key(id));
         self.submit_dialog_state(id, dialog_state, CommandUrgency::Deferred);
+        self.resume_hand_back(now_ms, id);
     }
 
     fn submit_dialog_state(&mut self, id: LegId, dialog_state: Vec<u8>, urgency: CommandUrgency) {

@@ -205,6 +205,7 @@ impl Endpoint {
         {
             return;
         }
+
         let outcome = match tx.purpose {
             OutgoingRequestPurpose::Invite => {
                 self.outgoing_call_outcome(tx.leg, key, LegEndCause::Unreachable, status)
@@ -316,10 +317,19 @@ impl SharedEndpointState {
         until: TimestampMs,
     ) {
         if let ClientTransactionState::Trying { .. } = tx.state {
-            tx.state = ClientTransactionState::Proceeding { until };
-            tx.due = until;
-            self.timers.arm(until, SipTimerId::Client(key));
+            self.proceed_until(key, tx, until);
         }
+    }
+
+    pub(super) fn proceed_until(
+        &mut self,
+        key: u64,
+        tx: &mut ClientTransaction,
+        until: TimestampMs,
+    ) {
+        tx.state = ClientTransactionState::Proceeding { until };
+        tx.due = until;
+        self.timers.arm(until, SipTimerId::Client(key));
     }
 
     /// Moves an answered INVITE transaction to Accepted and starts timer M.

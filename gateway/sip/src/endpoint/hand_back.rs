@@ -53,6 +53,13 @@ impl Endpoint {
         true
     }
 
+    /// Returns true if the leg has been answered, but cannot send a request before the ACK.
+    #[must_use]
+    pub fn awaits_ack(&self, id: LegId) -> bool {
+        let state = self.legs.get(&id).map(|leg| &leg.state);
+        matches!(state, Some(LegState::Established(it)) if !it.confirmed)
+    }
+
     /// Ends an unanswered incoming call with a 302 response. Returns false if it is too late for that,
     /// or if the gateway that had the leg before may have answered.
     pub fn redirect(
@@ -74,7 +81,11 @@ impl Endpoint {
     }
 
     pub(super) fn on_refer_response(&mut self, leg: LegId, status: u16) {
-        let progress = if status < 300 { ReferProgress::Accepted } else { ReferProgress::Refused };
+        let progress = match status {
+            ..300 => ReferProgress::Accepted,
+            491 => ReferProgress::AnotherPending,
+            _ => ReferProgress::Refused,
+        };
         self.core.emit(EndpointEffect::ReferProgressed { leg, progress });
     }
 }

@@ -261,8 +261,7 @@ impl Endpoint {
                 ClientTransactionState::Trying { .. } | ClientTransactionState::Proceeding { .. },
                 100..=199,
             ) => {
-                let ring_ms = self.ring_ms_max(id);
-                self.core.enter_proceeding(key, &mut tx, now.plus(ring_ms));
+                self.await_final_response(now, key, &mut tx, response.status);
                 let core = &mut self.core;
                 let pending_cancel = self.legs.get_mut(&id).and_then(|leg| {
                     let is_in_order = prack::prack_if_reliable(
@@ -358,12 +357,25 @@ impl Endpoint {
         }
     }
 
-    fn ring_ms_max(&self, id: LegId) -> u64 {
-        match self.legs.get(&id).map(|leg| &leg.state) {
-            Some(LegState::Outgoing(outgoing)) if outgoing.attempt.invite.is_emergency => {
-                EMERGENCY_RING_MS_MAX
-            }
+    /// Sets the time by which an INVITE that has got a provisional response must get more.
+    fn await_final_response(
+        &mut self,
+        now: TimestampMs,
+        key: u64,
+        tx: &mut ClientTransaction,
+        status: u16,
+    ) {
+        let attempt = match self.legs.get(&tx.leg).map(|leg| &leg.state) {
+            Some(LegState::Outgoing(it)) if it.key == key => Some((&it.attempt.invite, it.rang)),
+            _ => None,
+        };
+        let ring_ms = match attempt {
+            Some((invite, _)) if invite.is_emergency => EMERGENCY_RING_MS_MAX,
             _ => self.core.config.ring_ms_max,
+        };
+        match attempt.and_then(|(invite, rang)| invite.progress_timeout_ms.filter(|_| !rang)) {
+            Some(_) if status > 100 => self.core.proceed_until(key, tx, now.plus(ring_ms)),
+            wait_ms => self.core.enter_proceeding(key, tx, now.plus(wait_ms.unwrap_or(ring_ms))),
         }
     }
 

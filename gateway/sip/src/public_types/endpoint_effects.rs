@@ -41,6 +41,8 @@ pub enum LegEndCause {
 pub enum ReferProgress {
     /// The remote party has rejected the REFER, or has not responded.
     Refused,
+    /// The remote party has rejected the REFER, because it is working on another request.
+    AnotherPending,
     /// The remote party is calling the target.
     Accepted,
     /// The remote party's call to the target has got this final status.

@@ -62,6 +62,8 @@ pub struct InviteParams {
     pub carrier: CarrierAddressing,
     /// True for an emergency call, which has `Priority: emergency` and rings without a time limit.
     pub is_emergency: bool,
+    /// If set, the call fails after this long with no more than 100 Trying.
+    pub progress_timeout_ms: Option<u64>,
     /// The caller's location (RFC 6442).
     pub location: Option<Box<CivicAddress>>,
 }
@@ -95,6 +97,7 @@ impl InviteParams {
             retry_deadline: None,
             carrier: CarrierAddressing::default(),
             is_emergency: false,
+            progress_timeout_ms: None,
             location: None,
         }
     }

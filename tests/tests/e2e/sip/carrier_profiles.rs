@@ -131,7 +131,8 @@ fn calls_follow_the_registration_and_a_wrong_realm_is_named() -> anyhow::Result<
 #[test]
 fn one_address_carries_a_trunk_and_agents() -> anyhow::Result<()> {
     let sbc =
-        "--- { kind: Trunk, name: sbc, addresses: [127.0.0.1], agent_domain: agents.example.com }";
+        "--- { kind: Trunk, name: sbc, addresses: [127.0.0.1], agent_domain: agents.example.com }
+--- { kind: Agent, name: dora, password: dora-secret }";
     let fixture = CallFixture::start(sbc)?;
     let phone = &fixture.customer.phone;
     let status_of = |from: &str| {
@@ -143,5 +144,11 @@ fn one_address_carries_a_trunk_and_agents() -> anyhow::Result<()> {
     let refused = |status| TestCallState::Ended(CallEndReason::Refused(status));
     ensure!(status_of("sip:anna@carrier.example.com")? == refused(404));
     ensure!(status_of("sip:anna@agents.example.com")? == refused(401));
-    fixture.connect_to_anna().map(drop)
+
+    // An SBC without Path registers its phones from the port that also carries the customers' calls.
+    phone.register(fixture.sip(), "dora", "dora-secret")?;
+    fixture.connect_to_anna()?;
+    let calls = fixture.cluster.query(&["call", "list"])?.to_string();
+    ensure!(!calls.contains("dora"), "{calls}");
+    Ok(())
 }

@@ -17,6 +17,10 @@ const OVERFLOW: &str = "
 --- { kind: Number, name: '5008', route: { queue: shut } }
 --- { kind: Queue, name: shut, answer: on-agent, join: [{ when: { nobody: [ready] }, do: { number: '7001' } }] }
 ";
+const PASSING_ON: &str = "
+--- { kind: Number, name: '5009', route: { flow: pass-on } }
+--- { kind: Flow, name: pass-on, steps: [{ number: '7001' }] }
+";
 
 /// Returns the fixture, and the old system's side of the calls that Cordboard places.
 fn start(gateways: u16, extra: &str) -> anyhow::Result<(CallFixture, CallParticipant)> {
@@ -75,6 +79,24 @@ fn call_arrives_with_an_account_and_goes_back_with_a_result_across_a_gateway_kil
         contact["variables"] == json!({ "account": "ACCT-4711", "result": "paid in full" }),
         "{contact}"
     );
+    Ok(())
+}
+
+#[test]
+fn flow_hands_a_call_back_at_once_and_a_failover_does_not_dial_the_target_too() -> anyhow::Result<()>
+{
+    let (mut fixture, old) = start(2, PASSING_ON)?;
+    let call = fixture.customer.phone.call(fixture.sip(), "5009", "+4917012345");
+    wait_for_refer(&fixture, &call)?;
+    let id = fixture.call_id()?;
+
+    fixture.customer.phone.set_refer_status(491);
+    fixture.cluster.kill("g1")?;
+    fixture.customer.phone.wait(&call, "a second REFER", |it| it.referrals.len() == 2)?;
+    fixture.customer.phone.notify_refer(&call, 200);
+    fixture.customer.wait_for_hangup(&call)?;
+    wait_for_explanation(&fixture, &id, "handed the call back")?;
+    ensure!(old.phone.calls().is_empty(), "no second channel is used");
     Ok(())
 }
 

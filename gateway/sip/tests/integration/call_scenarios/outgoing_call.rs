@@ -60,6 +60,34 @@ fn agent_without_any_response_is_unreachable() {
 }
 
 #[test]
+fn progress_timeout_ends_only_a_call_that_has_got_nothing_but_trying() {
+    for next in ["100 Trying", "180 Ringing", "181 Call Is Being Forwarded", "183 Session Progress"]
+    {
+        let mut harness = new_harness();
+        harness.from = udp("192.0.2.50:5070");
+        let mut params = invite_to("sip:911@192.0.2.50:5070");
+        params.is_emergency = true;
+        params.progress_timeout_ms = Some(15_000);
+        harness.endpoint.invite(harness.now, LEG, params);
+        harness.drain();
+        let invite = harness.expect_sent("INVITE ");
+
+        harness.receive(&response(&invite, "100 Trying", "", ""));
+        harness.advance(14_000);
+        harness.receive(&response(&invite, next, "b1", ""));
+        harness.expect_nothing_sent();
+        if next == "100 Trying" {
+            harness.advance(1_000);
+            harness.expect_sent("CANCEL ");
+            harness.expect_ended(LEG, LegEndCause::NoAnswer, 408);
+        } else {
+            harness.advance(3_600_000);
+            harness.expect_nothing_sent();
+        }
+    }
+}
+
+#[test]
 fn failure_status_maps_to_end_cause() {
     let cases = [
         ("486 Busy Here", LegEndCause::Busy, 486),

@@ -245,6 +245,7 @@ const HEADERS: [(&str, bool, &str); 5] = [
 /// Returns when an event is sent, and its payload.
 const fn definition(event_type: WebhookEventType) -> (&'static str, Payload) {
     use WebhookEventType as Type;
+
     match event_type {
         Type::CallOffered => ("A call arrived, or an agent placed it.", CALL),
         Type::CallRinging => ("An agent's phone started ringing.", CALL),

@@ -261,6 +261,7 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Destination(it) => {
             YamlMappingBuilder::document("Destination", &it.name).text("sip", &it.sip)
         }
+
         document::Kind::Zone(_) | document::Kind::Country(_) => return None,
     })
 }
