@@ -89,6 +89,9 @@ grpc:
 # Gateways handle SIP signalling and RTP audio.
 gateways:
   replicas: 2
+  # The pause after each gateway in a rollout. Some phones reconnect over TCP or TLS only when they renew their
+  # registration, so this should be at least their interval.
+  minReadySeconds: 60
   # Gateways run in a separate namespace because host networking needs the privileged Pod Security level.
   # Defaults to the release's namespace with the suffix "-gateways".
   namespace: ""

@@ -35,8 +35,8 @@ spec:
   # Pod ordinals match the gateway IDs, which start at g1.
   ordinals: { start: 1 }
   podManagementPolicy: Parallel
-  # Let call handovers complete before the next gateway restarts.
-  minReadySeconds: 5
+  # Let phones connect to a restarted gateway again before the next one restarts.
+  minReadySeconds: {{ .Values.gateways.minReadySeconds | default 60 }}
   selector:
     matchLabels: {{- include "cordboard.workloadSelector" $pod | nindent 6 }}
   template:

@@ -440,8 +440,8 @@ spec:
   # Pod ordinals match the gateway IDs, which start at g1.
   ordinals: { start: 1 }
   podManagementPolicy: Parallel
-  # Let call handovers complete before the next gateway restarts.
-  minReadySeconds: 5
+  # Let phones connect to a restarted gateway again before the next one restarts.
+  minReadySeconds: 60
   selector:
     matchLabels:
       app.kubernetes.io/instance: cordboard

@@ -28,6 +28,8 @@ const FAULT_LENGTH: Duration = Duration::from_secs(12);
 const DATABASE_OUTAGE: Duration = Duration::from_secs(30);
 /// This is a little more than an alert may take.
 const CUT_OFF_MAX: Duration = Duration::from_secs(135);
+/// The chart's `gateways.minReadySeconds`, in which baresip connects to a restarted gateway again.
+const GATEWAY_PAUSE: Duration = Duration::from_secs(60);
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// The SBC takes the gateways in turn, so each gets some of the callers who wait during a fault.
 const WAITING_CALLERS: usize = 4;
@@ -195,6 +197,9 @@ fn restart_all(installation: &mut Installation, is_upgrade: bool) -> anyhow::Res
         ensure!(status.success(), "{id} ended with {status}");
         cluster.wait_until_healthy(site)?;
         installation::wait_for_gateways()?;
+        if !is_upgrade && id == GATEWAYS[0] {
+            thread::sleep(GATEWAY_PAUSE);
+        }
     }
     Ok(format!("{} were restarted in turn", PROCESSES.join(", ")))
 }
