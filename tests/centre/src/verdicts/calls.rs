@@ -70,7 +70,9 @@ fn loss(call: &Leg<'_>) -> Option<&'static str> {
 
 /// The caller notices nothing of a refused offer, because another agent takes the call.
 pub(super) fn offers_are_acceptable(day: &Timeline<'_>, verdict: &mut Verdict) {
-    for entry in day.entries {
+    // Before cluster version 16, a phone that is reached through another gateway is offered no SRTP.
+    let since_ms = day.times_of(Fault::RollingUpgrade).map(|time| time.end).max().unwrap_or(0);
+    for entry in day.entries.iter().filter(|entry| entry.at_ms >= since_ms) {
         match entry.event {
             Event::Rang { .. } => verdict.check(true, String::new),
             Event::RefusedOffer { status } => verdict.check(false, || {

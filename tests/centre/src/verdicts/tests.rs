@@ -166,6 +166,14 @@ fn disconnection_silence_and_another_agent_are_lost_calls() {
 #[test]
 fn offer_that_a_phone_refuses_fails() {
     expect(|day| day.add(30_000, "anna", "refused-offer", json!({ "status": 488 })), &["offer"]);
+    let after_upgrade = |at_ms| {
+        move |day: &mut Day| {
+            day.fault("rolling-upgrade", 25, 35);
+            day.add(at_ms, "anna", "refused-offer", json!({ "status": 488 }));
+        }
+    };
+    expect(after_upgrade(34_000), &[]);
+    expect(after_upgrade(36_000), &["offer"]);
 }
 
 #[test]
