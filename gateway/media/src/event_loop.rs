@@ -51,10 +51,10 @@ const DATAGRAM_BYTES_MAX: usize = 2_048;
 const READS_MAX: usize = 16;
 /// A socket that is readable again within this time may hold a burst, so it is read until it is
 /// empty. Any other socket almost always holds one datagram.
-const BURST_INTERVAL_MS: u64 = 5;
+const BURST_INTERVAL_MS: u64 = 7;
 /// A thread with many legs starts at most one iteration in this time, because waking up costs more
-/// than relaying a packet. This is also the delay that it adds.
-const ITERATION_INTERVAL: Duration = Duration::from_millis(2);
+/// than relaying a packet. This is also the longest delay that it adds.
+const ITERATION_INTERVAL: Duration = Duration::from_millis(4);
 /// With fewer legs, an iteration would rarely collect more than one packet.
 const BATCHING_LEGS_MIN: usize = 20;
 /// The maximum number of gateway commands handled per event loop iteration, so that a burst of

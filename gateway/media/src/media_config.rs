@@ -15,6 +15,8 @@ pub struct MediaConfig {
     /// The number of media threads, over which calls are spread. One thread handles a few thousand
     /// legs.
     pub threads: usize,
+    /// The calls that a thread gets before the next one is used. They must fit even if all are transcoded.
+    pub packed_calls_max: usize,
     /// A thread that works for more than this percentage of the time is overloaded.
     pub load_percent_max: u8,
     /// A folder of `NAME.wav` files (8 kHz, mono, 16 bit) that can be played as `NAME`.
@@ -39,6 +41,7 @@ impl Default for MediaConfig {
             ip: IpAddr::V4(Ipv4Addr::LOCALHOST),
             ports: 16_384..=32_767,
             threads: 1,
+            packed_calls_max: 64,
             load_percent_max: 80,
             prompts: None,
             prompts_seconds_max: crate::PROMPTS_SECONDS_MAX,

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
@@ -88,6 +88,7 @@ impl MediaPlane {
             ip,
             ports: range,
             threads,
+            packed_calls_max,
             load_percent_max,
             prompts: folder,
             prompts_seconds_max,
@@ -107,7 +108,7 @@ impl MediaPlane {
         warnings.extend(errors.iter().map(ToString::to_string));
         let ports = Arc::new(RtpPortPool::new(ip, range, receive_buffer_bytes));
         let (events, receiver) = tokio::sync::mpsc::channel(events_max.max(1));
-        let assignment = Mutex::new(MediaThreadAssignment::new(threads));
+        let assignment = Mutex::new(MediaThreadAssignment::new(threads, packed_calls_max));
         let (workers, stop, identity) =
             (Vec::new(), Arc::default(), Arc::new(DtlsIdentity::new()?));
         let mut shared = MediaPlaneState {
@@ -231,9 +232,12 @@ impl MediaPlane {
             RtpPortAllocation::New(port, socket) => {
                 let connection = LegSocket { socket, port, last_read_ms: 0 };
                 let open_leg = LegWithSocket { leg: MediaLeg::new(key, seed), connection };
+                let load_of = |thread: usize| self.shared.workers[thread].load.ratio();
+                self.shared.assignment().add_leg(key.call, load_of);
                 if self.shared.send(key, MediaCommand::AddLegs { legs: vec![open_leg] }) {
                     return Ok(port);
                 }
+                self.shared.assignment().remove_leg(key.call);
                 self.shared.ports.remove_leg(key);
                 self.shared.ports.release(port);
                 Err(MediaError::Stopped)
@@ -387,6 +391,7 @@ impl MediaPlane {
     pub fn close(&self, key: MediaLegId) {
         if self.shared.ports.remove_leg(key) {
             self.shared.send_linked(key, Vec::new(), MediaCommand::Close { key });
+            self.shared.assignment().remove_leg(key.call);
         }
     }
 }
@@ -448,9 +453,13 @@ impl MediaBackend for MediaPlane {
 }
 
 impl MediaPlaneState {
+    fn assignment(&self) -> MutexGuard<'_, MediaThreadAssignment> {
+        self.assignment.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Sends a command to the call's thread. Returns false if that thread has stopped.
     fn send(&self, key: MediaLegId, command: MediaCommand) -> bool {
-        let assignment = self.assignment.lock().unwrap_or_else(PoisonError::into_inner);
+        let assignment = self.assignment();
         self.workers[assignment.thread_of(key.call)].send(command)
     }
 
@@ -461,7 +470,7 @@ impl MediaPlaneState {
     /// before the command is sent, and calls that no longer exchange audio are moved apart
     /// afterwards.
     fn send_linked(&self, key: MediaLegId, mut calls: Vec<u64>, command: MediaCommand) {
-        let mut assignment = self.assignment.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut assignment = self.assignment();
         if !self.ports.is_open(key) {
             calls.clear();
         }

@@ -195,7 +195,12 @@ fn even_ports_are_allocated_first_and_freed_on_close() {
 
 #[test]
 fn calls_are_bridged_on_several_threads() {
-    let config = MediaConfig { ports: 22_270..=22_299, threads: 3, ..MediaConfig::default() };
+    let config = MediaConfig {
+        ports: 22_270..=22_299,
+        threads: 3,
+        packed_calls_max: 0,
+        ..MediaConfig::default()
+    };
     let (plane, _events) = MediaPlane::start(config).expect("the media plane should start");
     for call in 0..5 {
         let (mut a, b) = (TestPhone::new(Codec::Pcmu), TestPhone::new(Codec::Pcma));

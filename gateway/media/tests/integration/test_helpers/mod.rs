@@ -30,7 +30,7 @@ pub fn start_with(
     threads: usize,
     ports: std::ops::RangeInclusive<u16>,
 ) -> (MediaPlane, MediaEventReceiver) {
-    MediaPlane::start(MediaConfig { ports, threads, ..MediaConfig::default() })
+    MediaPlane::start(MediaConfig { ports, threads, packed_calls_max: 0, ..MediaConfig::default() })
         .expect("the media plane starts")
 }
 
