@@ -73,6 +73,7 @@ pub struct LocalReplicaQueries {
     owners: ShardActorMap,
     records: RecordStore,
     agent_totals: Arc<history::AgentTotalsCache>,
+    page_queries: Arc<fair_share::FairSemaphore>,
     members: ClusterMembers,
     own_node: u64,
     boot: NodeBootInfo,
@@ -107,6 +108,10 @@ impl LocalReplicaQueries {
         Self {
             owners,
             agent_totals: Arc::default(),
+            page_queries: Arc::new(fair_share::FairSemaphore::new(
+                "page_statistics",
+                stats_query::PAGE_QUERIES,
+            )),
             records,
             members,
             own_node,

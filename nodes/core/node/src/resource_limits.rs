@@ -35,6 +35,8 @@ pub enum ResourceLimit {
     DeskStreams,
     /// The limit on live updates that are buffered for a slow client of the web application.
     DeskUpdates,
+    /// The concurrent queries for the statistics of one agent or queue.
+    PageStatistics,
     /// The messages of a tenant's conversations that wait to be stored.
     PendingMessages,
     /// The open long polls for a tenant's conversations.
@@ -56,7 +58,7 @@ pub enum ResourceLimit {
 }
 
 impl ResourceLimit {
-    const ALL: [Self; 20] = [
+    const ALL: [Self; 21] = [
         Self::Mailbox,
         Self::SubmitReplies,
         Self::WatchOrders,
@@ -68,6 +70,7 @@ impl ResourceLimit {
         Self::StatusWatchers,
         Self::DeskStreams,
         Self::DeskUpdates,
+        Self::PageStatistics,
         Self::PendingMessages,
         Self::LongPolls,
         Self::FailedLogins,
@@ -92,6 +95,7 @@ impl ResourceLimit {
             Self::StatusWatchers => "status_watchers",
             Self::DeskStreams => "desks",
             Self::DeskUpdates => "desk_news",
+            Self::PageStatistics => "page_statistics",
             Self::PendingMessages => "pending_messages",
             Self::LongPolls => "long_polls",
             Self::FailedLogins => "log_ins",

@@ -9,6 +9,9 @@ import { dateOf, startOfDay } from '../ui/days.ts';
 import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
 import { t } from './messages.ts';
 
+/** A busy cluster refuses these statistics first, so all tabs ask again at different times. */
+const RETRY_MS = 20_000;
+
 export function TodayCard({ agent: { name, state, answered, channels } }: { agent: DeskAgent }): VNode {
   const { zone } = useApp().session;
   const [counts, setCounts] = useState<Counts>();
@@ -19,12 +22,21 @@ export function TodayCard({ agent: { name, state, answered, channels } }: { agen
   useEffect(() => {
     if (!trigger) return undefined;
     let isCurrent = true;
-    rpc('Admin/GetStats', { subject: 'agent', name, from_ms: startOfDay(dateOf(serverTime(), zone), zone) }).then(({ rows }) => {
-      if (!isCurrent) return;
-      setCounts(rows[0]?.counts);
-      setFirstLoad(false);
-    }, () => undefined);
-    return () => { isCurrent = false; };
+    let retry: number | undefined;
+    const load = (): void => {
+      rpc('Admin/GetStats', { subject: 'agent', name, from_ms: startOfDay(dateOf(serverTime(), zone), zone) }).then(({ rows }) => {
+        if (!isCurrent) return;
+        setCounts(rows[0]?.counts);
+        setFirstLoad(false);
+      }, () => {
+        if (isCurrent) retry = window.setTimeout(load, RETRY_MS * (1 + Math.random()));
+      });
+    };
+    load();
+    return () => {
+      isCurrent = false;
+      window.clearTimeout(retry);
+    };
   }, [name, zone, trigger]);
   const handleTimeMs = counts?.answered ? (counts.talk_ms + counts.hold_ms + counts.wrap_up_ms) / counts.answered : 0;
   const title = channels.length > 0 ? t.callsToday : t.today;

@@ -202,12 +202,12 @@ impl<A: Access> Subscriptions<A> {
         }
     }
 
-    /// Sends some waiting tabs their first rows, and refreshes views. The work is bounded.
+    /// Sends some waiting tabs their first rows, and takes a first step like [`Self::refresh_views`].
     /// `now_ms` comes from a clock that never goes back.
-    pub fn tick(&mut self, state: &LiveState, now_ms: u64) {
+    pub fn tick(&mut self, state: &LiveState, now_ms: u64) -> bool {
         self.now_ms = now_ms;
         if state.version() == 0 {
-            return;
+            return false;
         }
 
         let mut rows = 0;
@@ -219,8 +219,13 @@ impl<A: Access> Subscriptions<A> {
             }
         }
 
+        self.refresh_views(state)
+    }
+
+    /// Refreshes some of the views that were due at the latest tick. Returns true if more remain.
+    pub fn refresh_views(&mut self, state: &LiveState) -> bool {
         let access_of = |id| self.tabs.get(&id).map(|tab| &tab.access);
-        self.views.refresh(state, access_of, now_ms, &mut self.deliveries);
+        self.views.refresh(state, access_of, self.now_ms, &mut self.deliveries)
     }
 
     /// Returns what has become ready to send since the previous call.

@@ -162,6 +162,7 @@ impl Centre {
         self.now_ms += ms;
         self.apply(no_change());
         self.tabs.tick(&self.state, self.now_ms);
+        while self.tabs.refresh_views(&self.state) {}
         self.deliver();
     }
 

@@ -16,9 +16,9 @@ use crate::{
     subscriptions::{Delivery, Payload, TabId},
 };
 
-/// The number of rows after which one tick starts no further view. Under more load, views are
-/// refreshed less often, so that they never hold up an offer for long.
-const ROWS_PER_TICK: usize = 30_000;
+/// The number of rows after which one step starts no further view. It takes a few milliseconds, for
+/// which an offer may have to wait.
+const ROWS_PER_STEP: usize = 2_000;
 /// The cost of a view apart from the rows that it examines, in rows.
 const ROWS_PER_VIEW: usize = 100;
 /// The time between two refreshes of a view grows with the tenant, by a millisecond for each agent,
@@ -89,21 +89,24 @@ impl Views {
     }
 
     /// Refreshes the views that are due, longest overdue first, and sends new tabs their first page.
+    /// Returns true if it has left some for another step.
     pub(crate) fn refresh<'a, A: Access + 'a>(
         &mut self,
         state: &LiveState,
         access_of: impl Fn(TabId) -> Option<&'a A>,
         now_ms: u64,
         deliveries: &mut Vec<Delivery>,
-    ) {
+    ) -> bool {
         let is_due = |view: &View| view.due_ms <= now_ms && view.version != Some(state.version());
         let mut due: Vec<_> = self.0.iter_mut().filter(|(_, view)| is_due(view)).collect();
         due.sort_unstable_by_key(|(_, view)| view.due_ms);
 
         let refresh_ms = (state.agent_count() as u64).clamp(REFRESH_MS_MIN, REFRESH_MS_MAX);
         let mut work = 0;
+        let mut has_more = false;
         for (ViewKey(audience, _), view) in due {
-            if work >= ROWS_PER_TICK {
+            if work >= ROWS_PER_STEP {
+                has_more = true;
                 break;
             }
             // All tabs of a view see the same rows, so the access of any of them will do.
@@ -129,6 +132,7 @@ impl Views {
             deliveries.push(delivery(&view.new_tabs, &update));
             view.tabs.extend(std::mem::take(&mut view.new_tabs));
         }
+        has_more
     }
 }
 

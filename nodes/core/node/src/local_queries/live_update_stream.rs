@@ -23,13 +23,13 @@ use crate::{actor::SubscribeTenantChanges, monotonic_clock::now_us};
 
 /// Minimum time between live updates to the web application. It is short because agents wait for a
 /// call to appear on screen.
-const UPDATE_INTERVAL_MIN: Duration = Duration::from_millis(40);
+const UPDATE_INTERVAL_MIN: Duration = Duration::from_millis(15);
 /// A large tenant's complete scans are at least this many times their duration apart. This keeps it
 /// from monopolising the shard actor.
 const PAUSE_FACTOR: u32 = 10;
 /// If a complete scan takes longer than this, the tenant counts as large. Its scans then skip the
 /// rows that have not been written, except for one complete scan per `HEARTBEAT_INTERVAL`.
-const LARGE_SCAN: Duration = Duration::from_millis(4);
+const LARGE_SCAN: Duration = Duration::from_millis(2);
 /// Maximum number of agents, queues or calls that are scanned for changes in one step, so that the
 /// shard actor is never blocked for long.
 const ROWS_PER_SCAN: u32 = 2_000;

@@ -1,17 +1,29 @@
 //! Answers a statistics query on the leader of the tenant's shard, because only the leader has the
 //! counts of the 15-minute interval in progress.
 
+use std::time::Duration;
+
+use fair_share::{Limits, Permit};
 use history::{
     CurrentStatsInterval, STATS_ROWS_MAX, StatsAggregationError, aggregate_stats, stored_subject,
 };
 use proto::v1::{NotLeader, StatsReply, StatsRequest};
+use tokio::time::timeout;
 use tonic::Status;
 
 use super::LocalReplicaQueries;
-use crate::monotonic_clock::now_us;
+use crate::{
+    monotonic_clock::now_us,
+    resource_limits::{self, ResourceLimit},
+};
 
 /// The number of agents from which a tenant's queries for one agent's totals use the cache.
 const CACHED_AGENTS_MIN: usize = 200;
+/// The queries for one agent or queue that run at a time. Open pages repeat them by themselves, so they
+/// grow with the calls. Each takes longer on a busy node, which therefore serves fewer.
+pub(super) const PAGE_QUERIES: Limits = Limits::new(8, 8);
+/// How long such a query waits for its turn. Another node would send it again after 700 ms.
+const PAGE_QUERY_WAIT: Duration = Duration::from_millis(250);
 
 /// The reason why a statistics query failed.
 #[derive(Debug)]
@@ -20,6 +32,8 @@ pub enum StatsQueryError {
     NotLeader(NotLeader),
     /// The stored statistics of the 15-minute intervals could not be added up.
     Aggregation(StatsAggregationError),
+    /// The query was shed, so that it delays no call.
+    Overloaded,
 }
 
 /// Converts the error into the final gRPC status for the client.
@@ -34,6 +48,9 @@ impl From<StatsQueryError> for Status {
             }
             StatsQueryError::Aggregation(StatsAggregationError::Unreadable) => {
                 Self::internal("cannot read the call records; see the node's log for the cause")
+            }
+            StatsQueryError::Overloaded => {
+                Self::resource_exhausted("the cluster is too busy for these statistics; try again")
             }
             StatsQueryError::NotLeader(_) => {
                 Self::unavailable("a leader election is in progress; try again")
@@ -54,6 +71,11 @@ impl LocalReplicaQueries {
         tenant: u32,
         request: StatsRequest,
     ) -> Result<StatsReply, StatsQueryError> {
+        let _turn = match request.name.is_empty() {
+            true => None,
+            false => Some(self.page_query_turn(tenant).await?),
+        };
+
         let subject = stored_subject(&request.subject);
         let agent = Some(request.name.clone())
             .filter(|name| request.subject == "agent" && !name.is_empty());
@@ -94,5 +116,13 @@ impl LocalReplicaQueries {
             .map_err(StatsQueryError::Aggregation)?;
         reply.complete &= !has_restore_gap;
         Ok(reply)
+    }
+
+    async fn page_query_turn(&self, tenant: u32) -> Result<Permit, StatsQueryError> {
+        let turn = timeout(PAGE_QUERY_WAIT, self.page_queries.acquire(&tenant.to_string())).await;
+        turn.ok().and_then(Result::ok).ok_or_else(|| {
+            resource_limits::reached(ResourceLimit::PageStatistics);
+            StatsQueryError::Overloaded
+        })
     }
 }

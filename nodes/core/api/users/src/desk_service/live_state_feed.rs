@@ -96,10 +96,11 @@ impl LiveStateFeed {
     }
 
     /// Changes the tenant's tabs, and sends what results from that.
-    pub(super) fn with_tabs(&self, change: impl FnOnce(&mut TenantTabs, &LiveState)) {
+    pub(super) fn with_tabs<T>(&self, change: impl FnOnce(&mut TenantTabs, &LiveState) -> T) -> T {
         let state = &mut *self.lock();
-        change(&mut state.tabs, &state.rows);
+        let result = change(&mut state.tabs, &state.rows);
         state.tabs.send_deliveries(state.rows.at_ms());
+        result
     }
 
     /// Returns the current update number and the full state that a subscriber may see.

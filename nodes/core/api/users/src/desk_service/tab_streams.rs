@@ -2,7 +2,7 @@
 //! (ADR 0108). Each tab presents its own session, which is checked as for `WatchDesk`.
 
 use std::{
-    collections::{BTreeMap, HashMap, hash_map::Entry},
+    collections::{BTreeMap, HashMap, VecDeque, hash_map::Entry},
     pin::Pin,
     sync::{
         Arc,
@@ -45,7 +45,10 @@ const TABS_PER_USER_MAX: usize = 64;
 /// How often each tab's session is checked.
 const REVALIDATION_INTERVAL: Duration = Duration::from_secs(2);
 /// The time after which a tick lets the thread's other tasks run before it serves the next tenant.
-const YIELD_INTERVAL: Duration = Duration::from_millis(5);
+const YIELD_INTERVAL: Duration = Duration::from_millis(2);
+/// How long a tick goes on refreshing views, including the time of other tasks. A busy node therefore
+/// refreshes them less often.
+const REFRESH_TIME_MAX: Duration = Duration::from_millis(25);
 /// The method whose access policy applies to each tab.
 const WATCH_DESK: &str = "/cordboard.v1.Desk/WatchDesk";
 
@@ -262,12 +265,26 @@ impl DeskStream {
         if self.queue.has_backlog() {
             return;
         }
-        let mut yielded = Instant::now();
+        let started = Instant::now();
+        let mut yielded = started;
+        let mut unfinished = VecDeque::new();
         for (feed, _) in self.tenants.values() {
-            feed.with_tabs(|tabs, state| tabs.tick(state, now_ms()));
+            if feed.with_tabs(|tabs, state| tabs.tick(state, now_ms())) {
+                unfinished.push_back(feed);
+            }
             if yielded.elapsed() >= YIELD_INTERVAL {
                 yield_now().await;
                 yielded = Instant::now();
+            }
+        }
+
+        while started.elapsed() < REFRESH_TIME_MAX
+            && let Some(feed) = unfinished.pop_front()
+        {
+            // Offers pass between the steps.
+            yield_now().await;
+            if feed.with_tabs(|tabs, state| tabs.subscriptions.refresh_views(state)) {
+                unfinished.push_back(feed);
             }
         }
     }

@@ -33,12 +33,14 @@ pub(super) struct TenantTabs {
 
 impl TenantTabs {
     /// Admits tabs and refreshes views, unless another desk server's stream has just done so.
-    pub(super) fn tick(&mut self, state: &LiveState, now_ms: u64) {
-        if now_ms >= self.next_tick_ms {
-            // Timers are not exact, and a tick that comes slightly early must not be skipped.
-            self.next_tick_ms = now_ms + TICK_INTERVAL.as_millis() as u64 * 3 / 4;
-            self.subscriptions.tick(state, now_ms);
+    /// Returns true if more views are due.
+    pub(super) fn tick(&mut self, state: &LiveState, now_ms: u64) -> bool {
+        if now_ms < self.next_tick_ms {
+            return false;
         }
+        // Timers are not exact, and a tick that comes slightly early must not be skipped.
+        self.next_tick_ms = now_ms + TICK_INTERVAL.as_millis() as u64 * 3 / 4;
+        self.subscriptions.tick(state, now_ms)
     }
 
     pub(super) fn send_deliveries(&mut self, at_ms: u64) {
