@@ -18,7 +18,7 @@ use crate::{PeerMessage, StateMachine};
 
 /// How often a [`RaftHost`] rebuilds its list of heartbeat recipients, measured in heartbeat
 /// intervals. The recipients are the other members of its Raft groups.
-const NEIGHBOUR_REFRESH_HEARTBEATS: u64 = 16;
+const NEIGHBOUR_REFRESH_HEARTBEATS: u64 = 10;
 
 /// The Raft replicas that one thread of a node drives. A node spreads its shards over several
 /// `RaftHost` instances.
@@ -140,7 +140,7 @@ impl<M: StateMachine> RaftHost<M> {
     }
 
     fn heartbeat_interval(&self) -> u64 {
-        self.config.heartbeat_ticks.max(1) as u64
+        self.config.host_heartbeat_ticks.max(1)
     }
 
     /// Sends one heartbeat per interval to every node that is a member of one of this `RaftHost`'s

@@ -17,9 +17,11 @@ pub struct RaftHostConfig {
     /// The difference in ticks between the election timeouts of successive voters in a group, so
     /// that they do not campaign simultaneously.
     pub election_spread_ticks: usize,
-    /// The interval in ticks between a leader's Raft heartbeats. It also applies to the
-    /// node-to-node heartbeats that replace them while a shard is idle.
+    /// The interval in ticks between a leader's Raft heartbeats.
     pub heartbeat_ticks: usize,
+    /// The interval in ticks between the node-to-node heartbeats that replace them while a shard is
+    /// idle. An idle node wakes up for each one that it sends or receives.
+    pub host_heartbeat_ticks: u64,
     /// The ticks without any finished write after which the disk counts as stalled.
     pub disk_stall_ticks: u64,
     /// The number of idle ticks after which a shard may quiesce, meaning stop ticking and sending
@@ -67,6 +69,7 @@ impl RaftHostConfig {
             election_ticks: 15,
             election_spread_ticks: 2,
             heartbeat_ticks: 3,
+            host_heartbeat_ticks: 5,
             disk_stall_ticks: 100,
             quiesce_after_ticks: 50,
             quiesced_ping_ticks: 48,

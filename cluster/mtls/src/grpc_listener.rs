@@ -9,6 +9,7 @@ use std::{
     collections::HashMap,
     io,
     net::{IpAddr, SocketAddr},
+    os::fd::AsFd as _,
     pin::Pin,
     sync::{
         Arc, Mutex, PoisonError,
@@ -21,6 +22,7 @@ use std::{
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpStream},
+    runtime::{self, Handle},
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},
     time::{sleep, timeout},
 };
@@ -82,6 +84,8 @@ pub type IncomingConnections = ReceiverStream<io::Result<AcceptedConnection>>;
 #[derive(Debug)]
 pub struct AcceptedConnection {
     stream: MaybeTlsStream,
+    /// The runtime that polls the socket.
+    runtime: runtime::Id,
     caller: GrpcCaller,
     _permit: Option<OwnedSemaphorePermit>,
 }
@@ -152,6 +156,7 @@ impl GrpcListener {
                     .ready
                     .send(Ok(AcceptedConnection {
                         stream: MaybeTlsStream::Plaintext(stream),
+                        runtime: Handle::current().id(),
                         caller,
                         _permit: None,
                     }))
@@ -241,7 +246,7 @@ impl GrpcListener {
                 Some(permit)
             }
         };
-        Ok(AcceptedConnection { stream, caller, _permit: permit })
+        Ok(AcceptedConnection { stream, runtime: Handle::current().id(), caller, _permit: permit })
     }
 }
 
@@ -315,6 +320,27 @@ impl RejectedConnectionLog {
     }
 }
 
+impl AcceptedConnection {
+    /// Registers the socket with the runtime that reads it now. Otherwise every packet would first wake
+    /// the thread that accepted the connection.
+    fn follow_runtime(&mut self) {
+        let current = Handle::current().id();
+        if std::mem::replace(&mut self.runtime, current) == current {
+            return;
+        }
+
+        let socket = match &mut self.stream {
+            MaybeTlsStream::Plaintext(socket) => socket,
+            MaybeTlsStream::Tls(stream) => stream.get_mut().0,
+        };
+        // If this fails, the earlier registration still works.
+        let copy = socket.as_fd().try_clone_to_owned();
+        if let Ok(moved) = copy.and_then(|copy| TcpStream::from_std(copy.into())) {
+            *socket = moved;
+        }
+    }
+}
+
 impl Connected for AcceptedConnection {
     type ConnectInfo = GrpcCaller;
 
@@ -329,6 +355,7 @@ impl AsyncRead for AcceptedConnection {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        self.follow_runtime();
         match &mut self.stream {
             MaybeTlsStream::Plaintext(stream) => Pin::new(stream).poll_read(cx, buf),
             MaybeTlsStream::Tls(stream) => Pin::new(stream).poll_read(cx, buf),

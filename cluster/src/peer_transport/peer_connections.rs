@@ -11,7 +11,8 @@ use tonic::{
 
 /// Time after which a peer that has not accepted a connection is considered unreachable.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
+/// Raft's heartbeats detect a failed node, so these pings only replace a dead connection.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Configures the endpoint for a peer without connecting to it.

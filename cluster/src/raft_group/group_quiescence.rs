@@ -228,7 +228,7 @@ impl<M: StateMachine> RaftGroup<M> {
         }
         // Ping the followers of this idle group only on a tick on which the `RaftHost` sends its
         // node-to-node heartbeat, so that both messages share one network batch.
-        let heartbeat_ticks = config.heartbeat_ticks.max(1) as u64;
+        let heartbeat_ticks = config.host_heartbeat_ticks.max(1);
         let heartbeats_per_ping = (config.quiesced_ping_ticks / heartbeat_ticks).max(1);
         if !liveness.now.is_multiple_of(heartbeat_ticks) {
             return false;

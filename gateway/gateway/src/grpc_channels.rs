@@ -10,6 +10,8 @@ use mtls::{ClusterTls, ExpectedServerIdentity, GrpcChannelPool};
 /// first request has moved on to another node.
 const CONNECT_MS_MAX: u64 = 2_000;
 const PING_INTERVAL_MS: u64 = 400;
+/// A session notices a silent leader by itself, so these pings only replace dead connections.
+const SHARD_PING_INTERVAL_MS: u64 = 1_000;
 const PING_TIMEOUT_MS: u64 = 800;
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 
@@ -21,11 +23,20 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// connection per node, so the number of connections and keepalive pings does not grow with the
 /// number of tenants.
 pub(crate) fn node_channels(tls: ClusterTls) -> GrpcChannelPool {
+    channels::<PING_INTERVAL_MS>(tls)
+}
+
+/// Creates a pool like [`node_channels`] for the sessions with shard leaders.
+pub(crate) fn shard_channels(tls: ClusterTls) -> GrpcChannelPool {
+    channels::<SHARD_PING_INTERVAL_MS>(tls)
+}
+
+fn channels<const INTERVAL_MS: u64>(tls: ClusterTls) -> GrpcChannelPool {
     GrpcChannelPool::new(tls, ExpectedServerIdentity::AnyNode, |endpoint| {
         endpoint
             .connect_timeout(Duration::from_millis(CONNECT_MS_MAX))
             .tcp_nodelay(true)
-            .http2_keep_alive_interval(Duration::from_millis(PING_INTERVAL_MS))
+            .http2_keep_alive_interval(Duration::from_millis(INTERVAL_MS))
             .keep_alive_timeout(Duration::from_millis(PING_TIMEOUT_MS))
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)

@@ -351,7 +351,7 @@ impl GatewayStartupContext {
         dns_names: watch::Sender<Vec<SipHost>>,
         traces: CallTraceSampler,
     ) -> ShardConnector {
-        let own_channels = || grpc_channels::node_channels(self.config.trust.clone());
+        let own_channels = || grpc_channels::shard_channels(self.config.trust.clone());
         ShardConnector {
             trunks: Arc::clone(&self.status.trunks),
             dns_names,

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How often this node checks whether any of its replicas is waiting for audio files to be copied.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How often this node looks for new voicemails whose audio it must copy.
 const SCAN_INTERVAL: Duration = Duration::from_secs(2);
 /// How long to wait for audio files that cannot be copied because another node is unreachable.

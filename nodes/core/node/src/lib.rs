@@ -63,6 +63,7 @@ pub mod node_config;
 mod node_lifecycle;
 mod node_startup;
 pub mod node_vitals;
+mod ping_pace;
 pub mod placement_scheduler;
 pub mod poll_timer;
 pub mod quorum_recovery;

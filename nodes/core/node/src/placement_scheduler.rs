@@ -155,7 +155,7 @@ impl PlacementScheduler {
                 // This node is not the leader. Count a poll anyway to wake the requests that wait
                 // for one, so that they can retry at the leader.
                 self.observations.polls.send_modify(|polls| *polls += 1);
-                next_poll(IDLE_POLL_INTERVAL / 4).await;
+                next_poll(IDLE_POLL_INTERVAL / 2).await;
                 continue;
             };
             let term = self.shards.queries().term_of(0).await;

@@ -9,9 +9,14 @@ static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// Waits until the next multiple of `interval`. Intervals should be multiples of 250 ms.
 pub fn next_poll(interval: Duration) -> Sleep {
-    let (origin, now) = (*ORIGIN, Instant::now());
-    let passed = now.duration_since(origin).as_nanos().checked_rem(interval.as_nanos());
-    sleep_until(now + interval - Duration::from_nanos(passed.unwrap_or(0) as u64))
+    LazyLock::force(&ORIGIN);
+    sleep_until(poll_after(Instant::now(), interval))
+}
+
+/// Returns the first multiple of `interval` after a time.
+pub(crate) fn poll_after(time: Instant, interval: Duration) -> Instant {
+    let passed = time.duration_since(*ORIGIN).as_nanos().checked_rem(interval.as_nanos());
+    time + interval - Duration::from_nanos(passed.unwrap_or(0) as u64)
 }
 
 #[cfg(test)]

@@ -347,11 +347,7 @@ impl TaskDispatcher {
                 (has_other_voice, rank, stream.unfinished.len(), stream.last_task)
             })?;
 
-        // A failed send can be ignored. It means that the worker has just disconnected, and all of
-        // its unfinished tasks are then handled together.
-        stream.send(node_message::Kind::Task(task));
-        let (sender, result) = oneshot::channel();
-        stream.unfinished.insert(id, sender);
+        let result = stream.start(task);
         stream.last_task = id;
         Some(AssignedWorkerTask { dispatcher: self, stream: *stream_id, id, result })
     }

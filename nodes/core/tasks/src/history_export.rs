@@ -103,6 +103,14 @@ impl HistoryExport {
             DatabaseAttachment::NeedsUpgrade | DatabaseAttachment::Attached(_) => false,
         };
         loop {
+            // An idle node sleeps through the batch intervals.
+            if !is_starting() && exporters.running.is_empty() {
+                let mut written = written.clone();
+                tokio::select! {
+                    Ok(()) = written.changed(), if is_attached => {}
+                    () = next_poll(IDLE_INTERVAL) => return,
+                }
+            }
             next_poll(if is_starting() { STARTUP_INTERVAL } else { BATCH_INTERVAL }).await;
             // An exporter that was running could not take the records that arrived meanwhile.
             let is_busy = !exporters.running.is_empty() || written.has_changed().unwrap_or(false);

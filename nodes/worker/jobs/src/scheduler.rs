@@ -66,7 +66,8 @@ impl Scheduler {
             shared: BTreeMap::new(),
             last_start: BTreeMap::new(),
         });
-        join_all(schedulers.map(KindScheduler::run)).await;
+        let origin = Instant::now();
+        join_all(schedulers.map(|scheduler| scheduler.run(origin))).await;
     }
 
     /// Starts no further task, and waits for the rounds to end.
@@ -78,7 +79,8 @@ impl Scheduler {
 }
 
 impl KindScheduler<'_> {
-    async fn run(mut self) {
+    /// Polls at whole intervals after `origin`, so that an idle worker wakes up once for all kinds.
+    async fn run(mut self, origin: Instant) {
         let mut schedules = self.scheduler.schedule.subscribe();
         loop {
             let latest = schedules.borrow_and_update().clone().filter(|(schedule, expiry)| {
@@ -91,7 +93,8 @@ impl KindScheduler<'_> {
                 continue;
             };
 
-            let next_poll = Instant::now() + Duration::from_millis(self.kind.poll_ms);
+            let polls = origin.elapsed().as_millis() as u64 / self.kind.poll_ms + 1;
+            let next_poll = origin + Duration::from_millis(polls * self.kind.poll_ms);
             self.start_rounds(&schedule, next_poll).await;
             sleep_until(next_poll).await;
         }

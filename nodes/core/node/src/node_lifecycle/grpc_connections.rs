@@ -25,8 +25,10 @@ use tokio_stream::StreamExt as _;
 use tonic::{Status, TimeoutExpired, body::Body, transport::server::Connected as _};
 use tower::{Service, ServiceExt as _};
 
+use crate::ping_pace::PingPace;
+
 /// These pings detect a failed gateway or worker. A gateway's lease begins to expire when its
-/// connection is closed (ADR 0040).
+/// connection is closed (ADR 0040). They are this fast only while a [`PingPace`] says so.
 const FAILOVER_PINGS: Pings =
     Pings { interval: Duration::from_millis(250), timeout: Duration::from_millis(600) };
 /// Raft's heartbeats detect a failed node, so these pings only free its connections.
@@ -149,15 +151,19 @@ fn serve(
     mut closed: watch::Receiver<()>,
 ) -> impl Future<Output = ()> + Send {
     let caller = connection.connect_info();
+    let pace = PingPace::default();
+    let mut builder = http2::Builder::new(runtime.clone());
+    builder.timer(TokioTimer::new());
     let pings = match caller.role() {
         AccessRole::Node => NODE_PINGS,
         // Without mTLS, gateways and workers are anonymous.
-        AccessRole::Gateway | AccessRole::Worker | AccessRole::Anonymous => FAILOVER_PINGS,
+        AccessRole::Gateway | AccessRole::Worker | AccessRole::Anonymous => {
+            builder.timer(pace.clone());
+            FAILOVER_PINGS
+        }
         _ => CLIENT_PINGS,
     };
-    let mut builder = http2::Builder::new(runtime.clone());
     builder
-        .timer(TokioTimer::new())
         .keep_alive_interval(pings.interval)
         .keep_alive_timeout(pings.timeout)
         .initial_connection_window_size(WINDOW_BYTES)
@@ -173,6 +179,7 @@ fn serve(
         });
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(caller.clone());
+        request.extensions_mut().insert(pace.clone());
         respond(service.clone(), request).boxed()
     });
 

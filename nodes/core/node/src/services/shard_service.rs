@@ -36,6 +36,7 @@ use crate::{
     data_losses,
     gateway_spools::SpoolReports,
     grpc_metadata::FROM_NODE_HEADER,
+    ping_pace::{FastPings, PingPace},
     rbac::{is_from_node, require_caller_name, require_own_name},
     refused_calls::RefusedCallReports,
     resource_limits::{self, ResourceLimit},
@@ -170,6 +171,7 @@ impl shard_server::Shard for ShardService {
         request: Request<WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         require_own_name(&request, AccessRole::Gateway, &request.get_ref().gateway)?;
+        let _pings = PingPace::of(&request).fast();
         let request = request.into_inner();
         let (replies, receiver) = mpsc::channel(STREAM_QUEUE_MAX);
         let Some(owner) = self.owners.of_tenant(request.shard) else {
@@ -179,7 +181,8 @@ impl shard_server::Shard for ShardService {
         };
         let key = self.next_key();
         owner.try_send(OpenWatchStream { key, request, replies }).map_err(|_| overloaded())?;
-        let watched = GuardedWatchStream { stream: ReceiverStream::new(receiver), key, owner };
+        let watched =
+            GuardedWatchStream { stream: ReceiverStream::new(receiver), key, owner, _pings };
         Ok(Response::new(Box::pin(watched)))
     }
 
@@ -341,6 +344,8 @@ struct GuardedWatchStream {
     stream: ReceiverStream<WatchReply>,
     key: u64,
     owner: Addr<ShardActor>,
+    /// The gateway's lease lasts as long as this stream.
+    _pings: FastPings,
 }
 
 impl Stream for GuardedWatchStream {

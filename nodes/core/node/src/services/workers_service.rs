@@ -8,12 +8,14 @@ use mtls::GrpcCaller;
 use proto::v1::{
     ClusterNodes, NodeMessage, WorkerMessage, node_message, worker_message, workers_server::Workers,
 };
-use tokio::time::{interval, timeout};
+use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::{
     cluster_members::ClusterMembers,
+    ping_pace::PingPace,
+    poll_timer::next_poll,
     task_dispatcher::{TaskDispatcher, WorkerStreamHandle},
 };
 
@@ -47,6 +49,7 @@ impl Workers for WorkersService {
         // Workers may share a certificate, so its name need not equal the worker's ID. Log both.
         let caller = request.extensions().get::<GrpcCaller>();
         let certificate = caller.and_then(|caller| Some(caller.identity.as_ref()?.name.clone()));
+        let pings = PingPace::of(&request);
         let mut incoming = request.into_inner();
         let first = timeout(HELLO_TIMEOUT, incoming.message()).await.unwrap_or(Ok(None))?;
         let Some(worker_message::Kind::Hello(hello)) = first.and_then(|first| first.kind) else {
@@ -55,6 +58,7 @@ impl Workers for WorkersService {
         let (stream, outgoing) = self.dispatcher.attach(&hello).ok_or_else(|| {
             Status::unavailable("this node is shutting down or has too many workers")
         })?;
+        stream.set_pings(pings);
         let worker: String = hello.id.chars().take(ID_CHARS_MAX).collect();
         let (service, priority) = (self.clone(), hello.priority());
         tokio::spawn(async move {
@@ -69,15 +73,18 @@ impl Workers for WorkersService {
 impl WorkersService {
     /// Passes the worker's messages to the dispatcher until either side ends the stream.
     async fn serve(&self, stream: WorkerStreamHandle, mut incoming: Streaming<WorkerMessage>) {
-        let (mut ticks, mut announced) = (interval(MEMBERSHIP_INTERVAL), None);
+        let mut announced = None;
+        self.announce_nodes(&stream, &mut announced);
         let mut refusals = 0;
+        let mut check = Box::pin(next_poll(MEMBERSHIP_INTERVAL));
         while stream.is_attached() {
             tokio::select! {
                 message = incoming.message() => match message {
                     Ok(Some(message)) => stream.receive(message),
                     Ok(None) | Err(_) => return,
                 },
-                _ = ticks.tick() => {
+                () = &mut check => {
+                    check.set(next_poll(MEMBERSHIP_INTERVAL));
                     self.announce_nodes(&stream, &mut announced);
                     refusals = announce_refusal(&stream, refusals);
                 }

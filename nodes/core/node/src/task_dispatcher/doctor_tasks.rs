@@ -1,10 +1,8 @@
 //! Sends the tasks of `cordctl doctor`, which go to each worker instead of to any one.
 
 use api_types::worker_tasks::{Doctor, TaskRequest, WorkerTask as _};
-use proto::v1::{
-    ConnectedProcess, DoctorResult, DoctorTask, ProcessRole, Task, WorkerCapability, node_message,
-};
-use tokio::{sync::oneshot, time::timeout};
+use proto::v1::{ConnectedProcess, DoctorResult, DoctorTask, ProcessRole, Task, WorkerCapability};
+use tokio::time::timeout;
 
 use super::{AssignedWorkerTask, TaskDispatcher, WorkerTaskError};
 
@@ -50,11 +48,10 @@ impl TaskDispatcher {
             let task = Task { id, timeout_ms, cluster_version, is_rehearsal, ..task };
 
             let stream = state.streams.get_mut(&stream_id).ok_or(WorkerTaskError::WorkerLost)?;
-            if !stream.send(node_message::Kind::Task(task)) {
+            if stream.sender.capacity() == 0 {
                 return Err(WorkerTaskError::Temporary("the worker is overloaded".to_owned()));
             }
-            let (sender, result) = oneshot::channel();
-            stream.unfinished.insert(id, sender);
+            let result = stream.start(task);
             let assigned = AssignedWorkerTask { dispatcher: self, stream: stream_id, id, result };
             (assigned, properties.timeout)
         };

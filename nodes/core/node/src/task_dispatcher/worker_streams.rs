@@ -4,13 +4,16 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use api_types::worker_tasks::Budget;
 use proto::v1::{
-    DatabaseStatus, DependencyReport, NodeMessage, TaskPriority, TaskResult, WorkerCapability,
-    WorkerHello, WorkerMessage, node_message, worker_message,
+    DatabaseStatus, DependencyReport, NodeMessage, Task, TaskPriority, TaskResult,
+    WorkerCapability, WorkerHello, WorkerMessage, node_message, worker_message,
 };
 use tokio::sync::{mpsc, oneshot};
 
 use super::{TaskDispatcher, TaskDispatcherState, worker_requests::enqueue};
-use crate::monotonic_clock::now_us;
+use crate::{
+    monotonic_clock::now_us,
+    ping_pace::{FastPings, PingPace},
+};
 
 /// Maximum number of task streams that workers may attach to this node.
 const STREAMS_MAX: usize = 1_024;
@@ -39,7 +42,9 @@ pub(super) struct WorkerStream {
     pub(super) is_embedded: bool,
     pub(super) is_draining: bool,
     pub(super) sender: mpsc::Sender<NodeMessage>,
-    pub(super) unfinished: BTreeMap<u64, oneshot::Sender<TaskResult>>,
+    pings: PingPace,
+    /// A frozen worker must be noticed quickly only while tasks wait for it.
+    pub(super) unfinished: BTreeMap<u64, (oneshot::Sender<TaskResult>, FastPings)>,
     /// The ID of the last task that was sent to this worker. It breaks ties between equally loaded
     /// workers, which gives round-robin assignment.
     pub(super) last_task: u64,
@@ -113,6 +118,7 @@ impl TaskDispatcher {
             is_embedded,
             is_draining: false,
             sender,
+            pings: PingPace::default(),
             unfinished: BTreeMap::new(),
             last_task: 0,
         };
@@ -177,6 +183,15 @@ impl WorkerStream {
         self.priority == priority && !self.is_draining && !self.sender.is_closed()
     }
 
+    /// Sends a task, and returns the receiver of its result. A failed send means that the worker has
+    /// just disconnected, and all of its unfinished tasks are then handled together.
+    pub(super) fn start(&mut self, task: Task) -> oneshot::Receiver<TaskResult> {
+        let (sender, result) = oneshot::channel();
+        self.unfinished.insert(task.id, (sender, self.pings.fast()));
+        self.send(node_message::Kind::Task(task));
+        result
+    }
+
     /// Queues a message without waiting, and returns whether there was room for it.
     pub(super) fn send(&self, message: node_message::Kind) -> bool {
         self.sender.try_send(NodeMessage { kind: Some(message) }).is_ok()
@@ -190,6 +205,11 @@ pub(crate) struct WorkerStreamHandle {
 }
 
 impl WorkerStreamHandle {
+    /// Lets the stream's tasks speed up the pings of its connection.
+    pub(crate) fn set_pings(&self, pings: PingPace) {
+        self.dispatcher.update_stream(self.id, |stream| stream.pings = pings);
+    }
+
     /// Handles a message from the worker. A task result is ignored unless the task is currently
     /// assigned to this stream.
     pub(crate) fn receive(&self, message: WorkerMessage) {
@@ -197,7 +217,7 @@ impl WorkerStreamHandle {
         match message.kind {
             Some(worker_message::Kind::Result(result)) => {
                 let waiting = dispatcher.update_stream(*id, |it| it.unfinished.remove(&result.id));
-                if let Some(waiting) = waiting.flatten() {
+                if let Some((waiting, _)) = waiting.flatten() {
                     let _ = waiting.send(result);
                 }
             }
