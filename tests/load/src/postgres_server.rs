@@ -9,8 +9,15 @@ use tokio::{
     process::{Child, ChildStdout, Command},
 };
 
-/// Unlike the servers of tests, this one is durable and has room for its working set.
-const SETTINGS: &[&str] = &["fsync=on", "shared_buffers=256MB", "max_wal_size=1GB"];
+/// Unlike the servers of tests, this one is durable, has room for its working set, and times its
+/// statements.
+const SETTINGS: &[&str] = &[
+    "fsync=on",
+    "shared_buffers=256MB",
+    "max_wal_size=1GB",
+    TestDatabase::PROFILE_SETTINGS[0],
+    TestDatabase::PROFILE_SETTINGS[1],
+];
 
 /// The line that `psql` is asked to print after a query's rows.
 const END_OF_ROWS: &str = "end-of-rows";
@@ -23,7 +30,7 @@ pub(super) struct SqlSession {
 
 /// A PostgreSQL server, which stops on drop.
 pub(super) struct PostgresServer {
-    database: TestDatabase,
+    pub(super) database: TestDatabase,
     /// The ID of the process whose children are all others.
     pub(super) pid: u32,
 }

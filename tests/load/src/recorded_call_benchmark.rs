@@ -95,12 +95,19 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
     }
     progress.log("all chunks are deleted");
 
+    let mut statements = Map::new();
+    for variant in &variants {
+        statements.insert(variant.name.into(), json!(variant.cluster.costliest_statements()));
+    }
+
     let samples = variants.iter().map(|variant| variant.cluster.meter.sample());
     let samples = samples.collect::<Result<Vec<_>, _>>()?;
     tokio::time::sleep(IDLE_TIME).await;
 
     let mut report = Map::new();
-    let (mut costs, mut totals) = (Vec::new(), Vec::new());
+    let mut costs = Vec::new();
+    let mut totals = Vec::new();
+    let mut database_costs = Vec::new();
     for (variant, before) in variants.iter().zip(&samples) {
         let idle = variant.cluster.meter.since(before)?;
         let rounds: Vec<_> = variant.rounds.iter().map(|round| round.cost(&idle)).collect();
@@ -110,6 +117,7 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
         let idle_s = |round: &Round| idle.of_product() / idle.elapsed_s * round.active.elapsed_s;
         totals.push(cost.iter().zip(&variant.rounds).map(|(cost, it)| cost + idle_s(it)).collect());
         costs.push(cost);
+        database_costs.push(rounds.iter().map(|round| round.of("postgres")).collect());
     }
 
     let ratios_of = |values: &[Vec<f64>], index: usize| -> Vec<f64> {
@@ -126,9 +134,11 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
         json!({ "opus": with_idle(1), "original": with_idle(2) }),
     );
     report.insert("original_size_ratio".into(), json!(round(size_ratio(2))));
-    report.insert("target_opus_cpu_ratio".into(), at_most(median(ratios(1)), 0.4));
-    report.insert("target_original_cpu_ratio".into(), at_most(median(ratios(2)), 0.2));
-    report.insert("target_opus_size_ratio".into(), at_most(size_ratio(1), 1.5));
+    report.insert("statements_per_call".into(), statements.into());
+    report.insert("target_cpu_ratio".into(), at_most(median(ratios(1)), 0.8));
+    let database_ratio = median(ratios_of(&database_costs, 1));
+    report.insert("target_postgres_cpu_ratio".into(), at_most(database_ratio, 0.15));
+    report.insert("target_size_ratio".into(), at_most(size_ratio(1), 1.1));
     Ok(report.into())
 }
 

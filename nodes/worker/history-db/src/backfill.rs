@@ -99,7 +99,7 @@ pub(crate) async fn contact_range(connection: &mut Connection) -> Result<(i64, i
 
 /// Returns the unfinished backfills. The table must exist.
 pub(crate) async fn pending(connection: &mut Connection) -> Result<Vec<Backfill>, Error> {
-    connection.fetch_all("SELECT @columns FROM pending_backfills", &[]).await
+    connection.fetch_by_key("SELECT @columns FROM pending_backfills", &[]).await
 }
 
 /// Completes a tenant's next period, in a transaction that holds its lock. Returns true if more remain.

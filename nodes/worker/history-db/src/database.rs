@@ -5,6 +5,7 @@ pub(crate) mod batches;
 mod copy_progress;
 pub(crate) mod journal;
 mod migration_work;
+mod schema_cache;
 pub(crate) mod transaction;
 
 use std::{
@@ -21,10 +22,13 @@ use fair_share::Limits;
 use futures::future::BoxFuture;
 
 pub(crate) use self::copy_progress::is_running;
-use self::{backlog_cache::BacklogCache, batches::Batches, copy_progress::CopyProgress};
+use self::{
+    backlog_cache::BacklogCache, batches::Batches, copy_progress::CopyProgress,
+    schema_cache::SchemaCache,
+};
 use crate::{
     DatabaseUrl, Dialect, Error, JournalService, Row, Transaction, Value,
-    connection::{Access, Connector, Request, within},
+    connection::{Access, Connection, Connector, Request, within},
     connection_pool::{ConnectionPool, PooledConnection},
     migrations::{self, BASE_SCHEMA, JOURNAL_SCHEMA, MIGRATIONS},
     row::{self, Decode, ResultSet},
@@ -53,6 +57,7 @@ pub struct Database {
     status_reader: Arc<ConnectionPool>,
     /// The schema version that the cluster version calls for.
     schema_wanted: Arc<AtomicI64>,
+    schema_cache: SchemaCache,
     pub(crate) cluster_version: Arc<AtomicU32>,
     pub(crate) journal: Option<(Arc<dyn JournalService>, Recover)>,
     /// The database's ID, once the journal has accepted it.
@@ -87,6 +92,7 @@ impl Database {
             writers: pool(Access::Write, "write_connections", write_connections),
             status_reader: pool(Access::Read, "status_connections", ONE_CONNECTION),
             schema_wanted: Arc::new(AtomicI64::new(BASE_SCHEMA)),
+            schema_cache: SchemaCache::default(),
             cluster_version: Arc::default(),
             journal: None,
             journaled_id: Arc::default(),
@@ -138,11 +144,21 @@ impl Database {
     /// Returns the schema version, after migrating the schema if the cluster version allows that.
     #[async_macros::boxed]
     pub(crate) async fn schema_version(&self) -> Result<i64, Error> {
-        let version = migrations::check_version(&mut *self.status_reader.get().await?).await?;
+        if let Some(version) = self.schema_cache.recent_version(Instant::now()) {
+            return Ok(version);
+        }
+
+        let version = self.check_version(&mut *self.status_reader.get().await?).await?;
         if version >= self.schema_wanted.load(Ordering::Relaxed) {
             return Ok(version);
         }
         self.migrate().await
+    }
+
+    async fn check_version(&self, connection: &mut Connection) -> Result<i64, Error> {
+        let checked = migrations::check_version(connection).await;
+        self.schema_cache.record(checked.as_ref().ok().copied(), Instant::now());
+        checked
     }
 
     pub(crate) fn journal(&self) -> Option<Arc<dyn JournalService>> {
@@ -160,15 +176,16 @@ impl Database {
     #[async_macros::boxed]
     pub async fn id(&self) -> Result<String, Error> {
         let mut connection = self.status_reader.get().await?;
-        migrations::check_version(&mut connection).await?;
+        self.check_version(&mut connection).await?;
         // A new connection checks this, but a provider also sets it on a running server whose disk is full.
         let read_only = "SELECT 1 WHERE current_setting('transaction_read_only')::bool";
-        if self.dialect == Dialect::Postgres && !connection.query(read_only, &[]).await?.is_empty()
+        if self.dialect == Dialect::Postgres
+            && !connection.fetch_by_key::<i64>(read_only, &[]).await?.is_empty()
         {
             return Err(Error::read_only());
         }
 
-        let id = connection.fetch_all("SELECT id FROM database_identity", &[]).await?.pop();
+        let id = connection.fetch_by_key("SELECT id FROM database_identity", &[]).await?.pop();
         id.ok_or_else(|| Error::Misconfigured("its table database_identity is empty".into()))
     }
 
@@ -267,6 +284,7 @@ impl Database {
     #[async_macros::boxed]
     pub async fn begin(&self) -> Result<Transaction, Error> {
         let tx = Transaction::begin(self.writer().await?).await?;
+        self.schema_cache.record(Some(tx.schema_version()), Instant::now());
         if tx.schema_version() >= self.schema_wanted.load(Ordering::Relaxed) {
             return Ok(tx);
         }

@@ -13,6 +13,7 @@
 //! time adopts what the manifests say (ADR 0084).
 
 mod adoption;
+mod adoption_batches;
 mod callbacks;
 mod deferred_erasures;
 mod deletion;

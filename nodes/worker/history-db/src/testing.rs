@@ -6,6 +6,7 @@
 mod latency_proxy;
 mod memory_journal;
 mod memory_objects;
+mod statement_profile;
 
 use std::{
     fs::{self, File},

@@ -30,7 +30,7 @@ pub(super) struct RecordingCluster {
     desk: DeskClient,
     pub(super) meter: RoleMeter,
     cluster: LoadTestCluster,
-    _postgres: PostgresServer,
+    postgres: PostgresServer,
     /// The number of recordings that earlier rounds have made.
     recorded: u64,
 }
@@ -65,13 +65,14 @@ impl RecordingCluster {
         let sender = ConversationSender::start(Arc::clone(conversation), &cluster.ports)?;
         let mut meter = RoleMeter::of_cluster(&cluster);
         meter.add_tree("postgres", postgres.pid);
+        postgres.database.reset_profile();
         Ok(Self {
             phones: CentrePhones::start(phones_port, sender).await?,
             database: postgres.connect()?,
             desk: DeskClient::new(cluster.desk.context("dev.json lists no desk server")?)?,
             meter,
             cluster,
-            _postgres: postgres,
+            postgres,
             recorded: 0,
         })
     }
@@ -122,6 +123,11 @@ impl RecordingCluster {
             }
         }
         Ok(())
+    }
+
+    /// Describes what PostgreSQL has spent the most time on, per recorded call.
+    pub(super) fn costliest_statements(&self) -> Vec<String> {
+        self.postgres.database.costliest_statements(self.recorded)
     }
 
     /// Returns the number of chunk objects in the default store.

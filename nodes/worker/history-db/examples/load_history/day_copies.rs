@@ -21,7 +21,8 @@ const TABLES: [&str; 5] = [
     "last_calls",
 ];
 
-pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre) {
+/// `further` can name `stored_segments` and `stored_dispositions`.
+pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre, further: &[&str]) {
     let is_postgres = db.dialect() == Dialect::Postgres;
     let ids: i64 = db.fetch_one("SELECT MAX(contact_id) FROM stored_contacts", &[]).await.unwrap();
     let ids = u64::try_from(ids).unwrap();
@@ -32,7 +33,7 @@ pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre) {
         // `last_calls` has one row for each caller, and the callers recur.
         let tables =
             TABLES.iter().filter(|it| **it != "last_calls" || days_ago < CALLER_CYCLE_DAYS);
-        for table in tables {
+        for table in tables.chain(further) {
             let columns = columns_of(db, table).await;
             let values: Vec<String> = columns.iter().map(|column| copy.value(column)).collect();
             let (columns, values) = (columns.join(", "), values.join(", "));
@@ -88,7 +89,7 @@ impl DayCopy {
 fn source_rows(table: &str, slice: u64, ids: u64) -> (String, Vec<Value>) {
     let [from, until] = [slice, slice + 1].map(|slice| LAST_DAY_MS + slice * DAY_MS / SLICES);
     let condition = match table {
-        "stored_contacts" | "contact_participants" => {
+        "stored_contacts" | "contact_participants" | "stored_segments" => {
             let [after, last] = [slice, slice + 1].map(|slice| slice * ids / SLICES);
             format!("contact_id > {after} AND contact_id <= {last}")
         }
@@ -96,6 +97,10 @@ fn source_rows(table: &str, slice: u64, ids: u64) -> (String, Vec<Value>) {
             "tenant = 'main' AND subject IN ('tenant', 'queue', 'agent', 'team')
             AND span_ms IN (900000, {DAY_MS}) AND start_ms >= {from} AND start_ms < {until}"
         ),
+        "stored_dispositions" => {
+            let condition = "tenant = 'main' AND set_at >= $1 AND set_at < $2";
+            return (condition.to_owned(), [from, until].map(Value::Time).to_vec());
+        }
         "last_calls" => {
             format!("tenant = 'main' AND started_ms >= {from} AND started_ms < {until}")
         }

@@ -14,7 +14,7 @@
 //! calls with webhooks are stored beside that number of contacts. With `reports`, it times the
 //! monthly reports of a centre with that number of agents. With `migration`, it stores that number of
 //! complete calls in schema version 1, and times the migration beside ingest and searches. With
-//! `age`, it times searches, reports and erasures in one small centre after that number of calls.
+//! `age`, it times routine work in one small centre after that number of calls, with PostgreSQL 2 ms away.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
@@ -36,6 +36,7 @@ use history_db::{Database, testing::TestDatabase};
 
 use call_generator::{Centre, DAY_MS, LAST_DAY_MS};
 use query_timing::Timing;
+use recording_search::Recordings;
 
 /// The number of records in one transaction while the exporter catches up, less than its 3 MiB.
 const BATCH_RECORDS: usize = 5_000;
@@ -43,6 +44,8 @@ const BATCH_RECORDS: usize = 5_000;
 const INGEST_CONTACTS_MAX: u64 = 100_000;
 /// These replace the settings that make PostgreSQL fast and small for tests.
 const POSTGRES_SETTINGS: [&str; 3] = ["fsync=on", "shared_buffers=1GB", "max_wal_size=4GB"];
+const PROFILE_SETTINGS: [&str; 4] =
+    ["fsync=on", "shared_buffers=1GB", "max_wal_size=4GB", TestDatabase::PROFILE_SETTINGS[0]];
 /// Reports only read, so their data is generated without most of the write-ahead log.
 const REPORT_SETTINGS: [&str; 4] =
     ["shared_buffers=1GB", "wal_level=minimal", "max_wal_senders=0", "max_wal_size=256MB"];
@@ -54,6 +57,7 @@ fn main() {
     let temporary = match database.as_str() {
         "sqlite" => Some(TestDatabase::sqlite()),
         "postgres" if subject == ["reports"] => Some(TestDatabase::postgres_with(&REPORT_SETTINGS)),
+        "postgres" if subject == ["age"] => Some(TestDatabase::postgres_with(&PROFILE_SETTINGS)),
         "postgres" => Some(TestDatabase::postgres_with(&POSTGRES_SETTINGS)),
         _ => None,
     };
@@ -88,7 +92,7 @@ fn main() {
         ([subject], Some(temporary)) if subject == "migration" => {
             runtime.block_on(Box::pin(online_migration::measure(temporary, count)))
         }
-        ([subject], Some(temporary)) if subject == "age" => {
+        ([subject], Some(temporary)) if subject == "age" && database == "postgres" => {
             let mut figures = serde_json::Map::from_iter([("contacts".to_owned(), count.into())]);
             report(
                 runtime.block_on(Box::pin(history_age::measure(temporary, count))),
@@ -127,7 +131,7 @@ async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_js
     );
     let started = Instant::now();
     store_day(&db, centre, LAST_DAY_MS, centre.calls_per_day).await;
-    day_copies::copy_to_earlier_days(&db, centre).await;
+    day_copies::copy_to_earlier_days(&db, centre, &[]).await;
     println!("filled in {} s", started.elapsed().as_secs());
 
     let mut figures = serde_json::Map::new();
@@ -141,9 +145,10 @@ async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_js
     figures.insert("contacts per second".into(), rate.floor().into());
     figures.insert("peak MiB".into(), peak_mib.into());
 
-    let (recordings, timings) = recording_search::measure(&db, centre).await;
-    figures.insert("recordings".into(), recordings.into());
-    report(timings, &mut figures);
+    let recordings = Recordings::of(centre, 30);
+    recordings.fill(&db).await;
+    figures.insert("recordings".into(), recordings.count.into());
+    report(recordings.measure(&db).await, &mut figures);
     figures
 }
 

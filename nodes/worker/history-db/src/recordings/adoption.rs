@@ -2,8 +2,6 @@
 //!
 //! These functions need schema version 2.
 
-use std::collections::BTreeSet;
-
 use api_types::{
     TenantName,
     erasure::is_external_party,
@@ -13,18 +11,8 @@ use api_types::{
     },
 };
 
-use super::{
-    AssembledFile, FileContents, FileKey, JobKind, LegalHold, StoredFile, callbacks,
-    deletion::{delete, delete_if_unwanted, remove_external_parties},
-    files::{self, CallSummary},
-    ingest,
-    jobs::{self, NewJob},
-    legal_holds, teams,
-};
-use crate::{
-    Database, Dialect, Error, Transaction, row, statement::with_key, transcripts,
-    value::system_time_ms, webhook_outbox,
-};
+use super::{LegalHold, adoption_batches::Adoption, deletion::delete, teams};
+use crate::{Database, Dialect, Error, Transaction, row, statement::with_key};
 
 /// The source of an [`IndexRow`]. It has one row even if the recording is unknown.
 const TABLES: &str = "(SELECT 1 AS one) one_row
@@ -133,6 +121,20 @@ impl IndexRow {
     }
 }
 
+/// Returns what a transaction knows about each of the recordings.
+pub(super) async fn read_all(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    ids: &[u64],
+) -> Result<Vec<IndexedRecording>, Error> {
+    let sql = IndexRow::select(tx.dialect());
+    let keys: Vec<_> = ids.iter().map(|id| with_key(tenant, *id, [])).collect();
+    let found: Vec<Vec<IndexRow>> = tx.fetch_pipelined(&sql, keys).await?;
+    let recording =
+        |(rows, id): (Vec<IndexRow>, &u64)| Ok(row::only(rows)?.into_recording(tenant, *id));
+    found.into_iter().zip(ids).map(recording).collect()
+}
+
 impl IndexedRecording {
     /// Returns the recording if it has a row.
     #[must_use]
@@ -183,45 +185,13 @@ impl Database {
         webhooks: &[WebhookSubscription],
         now_ms: u64,
     ) -> Result<bool, Error> {
-        let (id, stored) = (seen.id, seen.stored());
-        let mut tx = self.begin_for(tenant).await?;
-        let sql = IndexRow::select(self.dialect());
-        let current: IndexRow = tx.fetch_one(&sql, &with_key(tenant, id, [])).await?;
-        if current.into_recording(tenant, id) != *seen {
-            return tx.rollback().await.map(|()| false);
-        }
-
-        adopt_record(&mut tx, tenant, seen, manifest).await?;
-        if !manifest.callback_number.is_empty() {
-            callbacks::store(&mut tx, tenant, id, &manifest.callback_number).await?;
-        }
-        teams::adopt(&mut tx, tenant, id, &manifest.teams).await?;
-        let hold = LegalHold::of(manifest).max(seen.hold.clone());
-        legal_holds::store(&mut tx, tenant, id, &hold).await?;
-        let assembled = assembled_from(id, manifest);
-        if stored.is_some_and(|stored| stored.file == manifest.file) {
-            files::replace_key(&mut tx, tenant, &assembled.file.object).await?;
-        } else {
-            let cancel =
-                "DELETE FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = $3";
-            tx.execute(cancel, &with_key(tenant, id, [manifest.file.as_str().into()])).await?;
-            files::remove(&mut tx, tenant, &[id]).await?;
-            files::insert(&mut tx, tenant, &assembled).await?;
-        }
-        if stored.is_some_and(|stored| misses_erasure(stored, manifest)) {
-            remove_external_parties(&mut tx, tenant, id).await?;
-        }
-        delete_if_unwanted(&mut tx, tenant, id, system_time_ms()).await?;
-
-        if stored.is_some_and(|stored| stored.sha256 != manifest.sha256)
-            && let Some(call) = CallSummary::read(&mut tx, tenant, id).await?
-        {
-            let event = call.ready_event(&assembled, now_ms);
-            webhook_outbox::enqueue_worker_events(&mut tx, webhooks, tenant, vec![event]).await?;
-            transcripts::delete_for_recordings(&mut tx, tenant, &[id]).await?;
-            transcripts::queue_recording(&mut tx, tenant, id, now_ms).await?;
-        }
-        tx.commit().await.map(|()| true)
+        let adoption = Adoption {
+            seen: seen.clone(),
+            manifest: manifest.clone(),
+            webhooks: webhooks.to_vec(),
+            now_ms,
+        };
+        self.run_batched(tenant, adoption).await
     }
 
     /// Deletes a recording that has a deletion marker in the store, even if it has a legal hold.
@@ -233,42 +203,13 @@ impl Database {
     }
 }
 
-/// Writes the rows that the shard's records would have written, unless the index has better ones.
-async fn adopt_record(
-    tx: &mut Transaction,
-    tenant: TenantName<&str>,
-    seen: &IndexedRecording,
-    manifest: &RecordingManifest,
-) -> Result<(), Error> {
-    let record =
-        RecordingRecord { recording: seen.id, ..manifest.record.clone().unwrap_or_default() };
-    let writes =
-        [ingest::RecordingWrite { record: &record, teams: BTreeSet::new(), may_exist: true }];
-    if let Some(stored) = seen.stored() {
-        // A record that was exported again lacks the numbers that a legal hold kept from an erasure.
-        if has_end(manifest) && (!has_end(stored) || stored.file.is_empty()) {
-            ingest::write_rows(tx, tenant, &writes).await?;
-        }
-        return Ok(());
-    }
-
-    let sql = "DELETE FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2";
-    tx.execute(sql, &with_key(tenant, seen.id, [])).await?;
-    ingest::write_rows(tx, tenant, &writes).await?;
-    // Without this job, chunks that could complete the recording would be deleted as strays.
-    if !manifest.gaps.is_empty() || !has_end(manifest) {
-        jobs::replace(tx, tenant, vec![NewJob::for_chunks(seen.id, JobKind::Assemble, 0)]).await?;
-    }
-    Ok(())
-}
-
-fn has_end(manifest: &RecordingManifest) -> bool {
+pub(super) fn has_end(manifest: &RecordingManifest) -> bool {
     manifest.record.as_ref().is_some_and(|record| record.ended_at_ms != 0)
 }
 
 /// Returns true if an erasure has removed the external parties from the manifest, but not from the
 /// index. Only the record of the end adds parties.
-fn misses_erasure(stored: &RecordingManifest, manifest: &RecordingManifest) -> bool {
+pub(super) fn misses_erasure(stored: &RecordingManifest, manifest: &RecordingManifest) -> bool {
     let has_parties = |manifest: &RecordingManifest| {
         manifest.record.as_ref().is_some_and(|record| {
             let parties = record.timeline.iter().map(|span| &span.party);
@@ -276,20 +217,4 @@ fn misses_erasure(stored: &RecordingManifest, manifest: &RecordingManifest) -> b
         })
     };
     has_end(manifest) && has_parties(stored) && !has_parties(manifest)
-}
-
-fn assembled_from(recording: u64, manifest: &RecordingManifest) -> AssembledFile {
-    let manifest = manifest.clone();
-    let object =
-        FileKey { recording, name: manifest.file, key: manifest.data_key.unwrap_or_default() };
-    AssembledFile {
-        file: StoredFile { object, size_bytes: manifest.size_bytes, sha256: manifest.sha256 },
-        ended_at_ms: manifest.ended_at_ms,
-        contents: FileContents {
-            duration_ms: manifest.duration_ms,
-            gaps: manifest.gaps,
-            error: manifest.error,
-        },
-        timeline: manifest.speech,
-    }
 }

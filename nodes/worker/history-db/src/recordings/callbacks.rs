@@ -68,5 +68,5 @@ pub(super) async fn store(
         SELECT started_at, tenant, recording_id, 'callback', CAST($3 AS TEXT) FROM stored_recordings
         WHERE tenant = $1 AND recording_id = $2 ON CONFLICT DO NOTHING";
     let name = columns::stored_name(&number_key(number));
-    tx.execute(sql, &with_key(tenant, recording, [name.into()])).await.map(drop)
+    tx.defer(sql, &with_key(tenant, recording, [name.into()])).await
 }

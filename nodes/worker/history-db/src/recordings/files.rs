@@ -223,7 +223,7 @@ impl Database {
             WHERE tenant = $1 AND recording_id = $2 AND name = $3 AND key_version + 0 < $4";
         let mut tx = self.begin_for(tenant).await?;
         for file in files {
-            tx.execute(sql, &file.params(tenant)).await?;
+            tx.defer(sql, &file.params(tenant)).await?;
         }
         tx.commit().await
     }
@@ -253,7 +253,7 @@ pub(super) async fn replace_key(
     let sql =
         "UPDATE recording_files SET key_version = $4, ephemeral_public_key = $5, wrapped_key = $6
         WHERE tenant = $1 AND recording_id = $2 AND name = $3";
-    tx.execute(sql, &file.params(tenant)).await.map(drop)
+    tx.defer(sql, &file.params(tenant)).await
 }
 
 /// Makes a file the audio of a recording that has none. All statements are deferred.

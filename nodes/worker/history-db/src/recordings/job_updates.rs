@@ -21,6 +21,7 @@ use crate::{
 /// The most unfinished files of one recording whose failing deletion is retried. A store that
 /// refuses both writing and deleting would otherwise add a job with every attempt.
 const FAILED_DELETIONS_MAX: u64 = 32;
+const SKIP_LOCKED: &str = "FOR UPDATE SKIP LOCKED";
 
 /// An update that runs under the tenant's lock. Its result is false if it has changed nothing.
 #[derive(Clone)]
@@ -32,6 +33,9 @@ struct JobUpdate {
 
 /// An update that changes only its job. Its result is false if it must be repeated under the lock.
 struct WithoutLock(JobUpdate);
+
+/// The renewal of a lease at a time. Its result is false if it must be repeated under the lock.
+struct Renewal(Job, u64);
 
 #[derive(Clone)]
 enum Change {
@@ -70,7 +74,8 @@ impl Database {
     /// Extends a lease. Returns false if it has been lost, so that the work is no longer wanted.
     #[async_macros::boxed]
     pub async fn renew_recording_job(&self, job: &Job, now_ms: u64) -> Result<bool, Error> {
-        self.update_job(job, now_ms, Change::Renewal).await
+        Ok(self.run_batched(job.tenant.as_ref(), Renewal(job.clone(), now_ms)).await?
+            || self.update_job(job, now_ms, Change::Renewal).await?)
     }
 
     /// Records the outcome of a run. Returns false and changes nothing if the lease has been lost.
@@ -129,10 +134,9 @@ impl Database {
 impl JobUpdate {
     fn needs_lock(&self) -> bool {
         match &self.change {
-            Change::Renewal => false,
             // Ingest relies on an assembly job staying one, and a failure is noted in the recording's row.
             Change::End(outcome) => self.job.kind == JobKind::Assemble || outcome.error().is_some(),
-            Change::Announcement(_) | Change::Publication(_) => true,
+            Change::Renewal | Change::Announcement(_) | Change::Publication(_) => true,
         }
     }
 
@@ -184,6 +188,31 @@ impl JobUpdate {
     }
 }
 
+impl Batched for Renewal {
+    type Output = bool;
+
+    fn run_all<'a>(
+        db: &'a Database,
+        _: TenantName<&'a str>,
+        renewals: &'a [Self],
+    ) -> BoxFuture<'a, Result<Vec<bool>, Error>> {
+        Box::pin(async move {
+            let mut tx = db.begin().await?.with_cached_plans();
+            let locking = if tx.dialect() == Dialect::Postgres { SKIP_LOCKED } else { "" };
+            let sql = format!(
+                "{} AND EXISTS (SELECT 1 FROM recording_jobs WHERE {FENCE} {locking}) RETURNING lease",
+                jobs::renewal()
+            );
+            let params = renewals.iter().map(|Self(job, at)| job.fence([columns::duration(*at)]));
+            let renewed: Vec<Vec<i64>> =
+                tx.fetch_pipelined(&sql, params.collect::<Vec<_>>()).await?;
+
+            tx.commit().await?;
+            Ok(renewed.iter().map(|rows| !rows.is_empty()).collect())
+        })
+    }
+}
+
 impl Batched for WithoutLock {
     type Output = bool;
 
@@ -195,7 +224,7 @@ impl Batched for WithoutLock {
         Box::pin(async move {
             let mut tx = db.begin().await?.with_cached_plans();
             let fences = updates.iter().map(|Self(update)| update.job.fence([])).collect();
-            let recordings = lock_jobs(&mut tx, fences, "FOR UPDATE SKIP LOCKED").await?;
+            let recordings = lock_jobs(&mut tx, fences, SKIP_LOCKED).await?;
 
             let mut results = Vec::new();
             for (Self(update), recording) in updates.iter().zip(recordings) {

@@ -201,7 +201,7 @@ pub(super) async fn store(
     }
     let sql =
         "UPDATE stored_recordings SET legal_hold = $3 WHERE tenant = $1 AND recording_id = $2";
-    tx.execute(sql, &with_key(tenant, recording, [reason])).await.map(drop)
+    tx.defer(sql, &with_key(tenant, recording, [reason])).await
 }
 
 /// Stores the holds of a recording, with their consequences.

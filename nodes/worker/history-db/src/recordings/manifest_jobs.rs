@@ -139,7 +139,7 @@ impl Database {
             "DELETE FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = $3";
         let mut tx = self.begin_for(tenant).await?;
         for (recording, job) in erasures {
-            tx.execute(sql, &with_key(tenant, *recording, [job.as_str().into()])).await?;
+            tx.defer(sql, &with_key(tenant, *recording, [job.as_str().into()])).await?;
         }
         tx.commit().await
     }

@@ -9,7 +9,7 @@ use api_types::{
 };
 
 use super::{retention::periods, scoped_holds};
-use crate::{Database, Error, Transaction, statement::hex_id_list, value::DAY_MS};
+use crate::{Error, Transaction, statement::hex_id_list, value::DAY_MS};
 
 sql_row! {
     struct ProtectionRow {
@@ -18,24 +18,6 @@ sql_row! {
         queue_set: String,
         queues: Vec<String> as JsonText,
         ended_ms: Option<u64> as Time = "ended_at",
-    }
-}
-
-impl Database {
-    /// Lists all holds of recordings whose field `legal_hold` still has the value of their column.
-    pub(super) async fn add_legal_holds(
-        &self,
-        tenant: TenantName<&str>,
-        recordings: &mut [CallRecording],
-    ) -> Result<(), Error> {
-        let ids: Vec<u64> = recordings.iter().map(|recording| recording.id).collect();
-        let mut scoped = self.scoped_holds_of(tenant, &ids).await?;
-        for recording in recordings {
-            let mut holds = own_holds(&recording.legal_hold);
-            holds.extend(scoped.remove(&recording.id).unwrap_or_default());
-            set_holds(recording, holds);
-        }
-        Ok(())
     }
 }
 

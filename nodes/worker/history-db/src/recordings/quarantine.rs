@@ -166,24 +166,17 @@ impl Database {
         if !self.has_quarantine_schema().await? {
             return Ok(Vec::new());
         }
-        // Each of those recordings has a job, and few other tenants have any.
+        // Each of those recordings has a job, and few other tenants have any. Without its index, the
+        // count would read all recordings.
         let sql = format!(
             "{} SELECT @columns FROM (SELECT value AS tenant, (SELECT COUNT(*) FROM stored_recordings r
                 WHERE r.tenant = each_value.value AND {IS_QUARANTINED}) AS recordings
-            FROM each_value) counts WHERE recordings > 0",
+            FROM each_value WHERE NOT EXISTS
+                (SELECT 1 FROM pending_indexes WHERE statement LIKE '%recordings_in_quarantine%')
+            ) counts WHERE recordings > 0",
             distinct_values("recording_jobs", "tenant", "TRUE")
         );
         let count = async {
-            // Without its index, the statement would read all recordings.
-            if self
-                .pending_work()
-                .await?
-                .indexes
-                .iter()
-                .any(|it| it.contains("recordings_in_quarantine"))
-            {
-                return Ok((0, Vec::new()));
-            }
             let counts: Vec<QuarantinedAudio> = self.fetch_status(&sql, &[]).await?;
             Ok((counts.iter().map(|it| it.recordings).sum::<u64>(), counts))
         };

@@ -49,7 +49,7 @@ const IN_FORCE: &str = "SELECT h.@columns FROM scoped_legal_holds h
     WHERE h.tenant = $1 AND NOT h.is_released ORDER BY h.created_at, h.hold_id, n.number_key";
 
 /// Selects one row if the tenant has a hold in force.
-const ANY_IN_FORCE: &str =
+pub(super) const ANY_IN_FORCE: &str =
     "SELECT 1 FROM scoped_legal_holds WHERE tenant = $1 AND NOT is_released LIMIT 1";
 
 sql_row! {
@@ -205,16 +205,19 @@ impl Database {
         Ok(Some(format!("EXISTS (SELECT 1 FROM scoped_legal_holds h WHERE {COVERS})")))
     }
 
-    /// Returns the scoped holds of each of the recordings that has any.
+    /// Returns the scoped holds of each of the recordings that has any. It needs schema version 2.
     pub(super) async fn scoped_holds_of(
         &self,
         tenant: TenantName<&str>,
         recordings: &[u64],
     ) -> Result<HoldsByRecording, Error> {
-        if recordings.is_empty() || !self.has_journal_tables().await? {
-            return Ok(HoldsByRecording::new());
-        }
-        Ok(by_recording(self.fetch_all(&select_covering(recordings), &[tenant.into()]).await?))
+        // Planning takes a hundred times as long as running, and a playback looks up one recording.
+        let rows: Vec<CoveringHold> = match recordings {
+            [] => Vec::new(),
+            [id] => self.fetch_by_key(&select_covering("= $2"), &with_key(tenant, *id, [])).await?,
+            _ => self.fetch_all(&select_covering(&among(recordings)), &[tenant.into()]).await?,
+        };
+        Ok(by_recording(rows))
     }
 }
 
@@ -230,7 +233,7 @@ pub(super) async fn covering(
     if recordings.is_empty() || !tx.has_journal_tables() {
         return Ok(HoldsByRecording::new());
     }
-    Ok(by_recording(tx.fetch_all(&select_covering(recordings), &[tenant.into()]).await?))
+    Ok(by_recording(tx.fetch_all(&select_covering(&among(recordings)), &[tenant.into()]).await?))
 }
 
 /// Returns true if the tenant has a scoped hold in force.
@@ -289,12 +292,16 @@ fn holds_from(rows: &[HoldSpelling]) -> Vec<ScopedLegalHold> {
     rows.chunk_by(|one, other| one.hold.id == other.hold.id).filter_map(hold).collect()
 }
 
-fn select_covering(recordings: &[u64]) -> String {
+fn among(recordings: &[u64]) -> String {
+    format!("IN {}", hex_id_list(recordings))
+}
+
+/// Selects the holds of the recordings whose IDs meet a comparison.
+fn select_covering(comparison: &str) -> String {
     format!(
         "SELECT h.@columns FROM scoped_legal_holds h CROSS JOIN stored_recordings r
-         WHERE h.tenant = $1 AND r.tenant = $1 AND r.recording_id IN {} AND {COVERS}
-         ORDER BY h.created_at, h.hold_id",
-        hex_id_list(recordings)
+         WHERE h.tenant = $1 AND r.tenant = $1 AND r.recording_id {comparison} AND {COVERS}
+         ORDER BY h.created_at, h.hold_id"
     )
 }
 

@@ -11,9 +11,10 @@ use api_types::{
     },
 };
 
-use super::{durations, quarantine::IS_QUARANTINED};
+use super::{protection, quarantine::IS_QUARANTINED, scoped_holds::ANY_IN_FORCE};
 use crate::{
-    Database, Error, columns,
+    Database, Error,
+    columns::{self, unsigned},
     statement::Statement,
     visibility::{has_recording_participant, is_recording_visible, visible_participants},
 };
@@ -63,8 +64,17 @@ sql_row! {
         ..Self::default()
     }
 
-    struct RecordingDetails {
+    /// A recording with the columns of [`Database::newer_columns`].
+    struct FoundRecording {
         recording: CallRecording,
+        stopped_ms: Option<i64> = COMPUTED,
+        paused_ms: Option<i64> = COMPUTED,
+        one_way_ms: Option<u64> = COMPUTED,
+        tenant_has_scoped_holds: bool = COMPUTED,
+    }
+
+    struct RecordingDetails {
+        found: FoundRecording,
         spans: Vec<RecordingSpan> as OrDefault = "t.spans",
         speech: Vec<RecordingSpan> as OrDefault = "f.speech",
     }
@@ -117,20 +127,22 @@ impl Database {
         };
         let selects: Vec<String> = ranges.iter().enumerate().map(select).collect();
         let sql = format!(
-            "SELECT r.@columns FROM ({}
+            "SELECT r.@columns, {} FROM ({}
              ORDER BY 1 DESC, 2 DESC LIMIT {}) page CROSS JOIN stored_recordings r
              WHERE r.tenant = $1 AND r.recording_id = page.recording_id
              ORDER BY page.started_at DESC, page.recording_id DESC",
+            self.newer_columns().await?,
             selects.join(" UNION "),
             page_size + 1
         );
-        let mut recordings: Vec<CallRecording> = statement.fetch_all(&sql).await?;
-        let has_more = recordings.len() > page_size;
-        recordings.truncate(page_size);
-
-        self.add_legal_holds(tenant, &mut recordings).await?;
-        durations::add_to(self, tenant, &mut recordings).await?;
-        Ok(RecordingPage { recordings, has_more })
+        // Every contact's page asks for the recordings of its call.
+        let mut found: Vec<FoundRecording> = match search.call {
+            0 => statement.fetch_all(&sql).await?,
+            _ => statement.fetch_by_key(&sql).await?,
+        };
+        let has_more = found.len() > page_size;
+        found.truncate(page_size);
+        Ok(RecordingPage { recordings: self.complete(tenant, found).await?, has_more })
     }
 
     /// Returns a recording with its timeline, if the user may see it.
@@ -143,21 +155,59 @@ impl Database {
     ) -> Result<Option<CallRecording>, Error> {
         let mut statement = Statement::new(self, tenant);
         let sql = format!(
-            "SELECT r.@columns FROM stored_recordings r
+            "SELECT r.@columns, {} FROM stored_recordings r
             LEFT JOIN recording_timelines t ON t.tenant = r.tenant AND t.recording_id = r.recording_id
             LEFT JOIN recording_files f ON f.tenant = r.tenant AND f.recording_id = r.recording_id
             WHERE {}",
+            self.newer_columns().await?,
             key_condition(&mut statement, visibility, recording)
         );
-        let mut found = statement.fetch_by_key::<RecordingDetails>(&sql).await?.pop().map(|row| {
-            let mut timeline = row.spans;
-            timeline.extend(row.speech);
-            timeline.sort_by_key(|span| span.from_ms);
-            CallRecording { timeline, ..row.recording }
-        });
-        self.add_legal_holds(tenant, found.as_mut_slice()).await?;
-        durations::add_to(self, tenant, found.as_mut_slice()).await?;
-        Ok(found)
+        let rows: Vec<RecordingDetails> = statement.fetch_by_key(&sql).await?;
+        let with_timeline = |RecordingDetails { mut found, spans, speech }| {
+            found.recording.timeline = [spans, speech].concat();
+            found.recording.timeline.sort_by_key(|span| span.from_ms);
+            found
+        };
+        Ok(self.complete(tenant, rows.into_iter().map(with_timeline).collect()).await?.pop())
+    }
+
+    /// Returns the part of a [`FoundRecording`]'s select list that needs schema version 2.
+    async fn newer_columns(&self) -> Result<String, Error> {
+        Ok(match self.has_journal_tables().await? {
+            true => format!(
+                "CASE WHEN r.has_end_record THEN r.stopped_ms END AS stopped_ms,
+                CASE WHEN r.has_end_record THEN r.paused_ms END AS paused_ms, r.one_way_ms,
+                EXISTS ({ANY_IN_FORCE}) AS tenant_has_scoped_holds"
+            ),
+            false => "CAST(NULL AS BIGINT) AS stopped_ms, CAST(NULL AS BIGINT) AS paused_ms,
+                CAST(NULL AS BIGINT) AS one_way_ms, FALSE AS tenant_has_scoped_holds"
+                .to_owned(),
+        })
+    }
+
+    /// Adds the durations and all legal holds to recordings.
+    async fn complete(
+        &self,
+        tenant: TenantName<&str>,
+        found: Vec<FoundRecording>,
+    ) -> Result<Vec<CallRecording>, Error> {
+        let may_be_held = found.iter().filter(|row| row.tenant_has_scoped_holds);
+        let ids: Vec<u64> = may_be_held.map(|row| row.recording.id).collect();
+        let mut scoped = self.scoped_holds_of(tenant, &ids).await?;
+
+        let complete = |row: FoundRecording| {
+            let mut recording = CallRecording {
+                stopped_ms: row.stopped_ms.map(unsigned),
+                paused_ms: row.paused_ms.map(unsigned),
+                one_way_ms: row.one_way_ms,
+                ..row.recording
+            };
+            let mut holds = protection::own_holds(&recording.legal_hold);
+            holds.extend(scoped.remove(&recording.id).unwrap_or_default());
+            protection::set_holds(&mut recording, holds);
+            recording
+        };
+        Ok(found.into_iter().map(complete).collect())
     }
 }
 

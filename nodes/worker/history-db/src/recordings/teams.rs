@@ -6,24 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_types::TenantName;
 
 use super::participants::participant_row;
-use crate::{Dialect, Error, Transaction, columns::stored_name, statement::with_key};
+use crate::{Dialect, Error, Transaction, statement::with_key};
 
 sql_row! {
     struct RecordingStart {
         id: u64 as Hex = "recording_id",
         started_ms: u64 as Time = "started_at",
     }
-}
-
-/// Stores the teams that a manifest names.
-pub(super) async fn adopt(
-    tx: &mut Transaction,
-    tenant: TenantName<&str>,
-    recording: u64,
-    teams: &[String],
-) -> Result<(), Error> {
-    let teams = teams.iter().map(|team| stored_name(team)).collect();
-    add(tx, tenant, BTreeMap::from([(recording, teams)])).await
 }
 
 /// Returns the expression for the teams of the recording `$2` in the tenant `$1`, as a JSON array.

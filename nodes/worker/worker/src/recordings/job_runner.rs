@@ -279,7 +279,12 @@ async fn record(
 /// down, because it cannot record a result without its lease.
 async fn keep_lease(context: &TaskContext, job: &Job) {
     loop {
-        sleep(Duration::from_millis(Job::RENEWAL_INTERVAL_MS)).await;
+        // All jobs renew at the same moments, so that they share a transaction.
+        let now_ms = context.now_ms();
+        let due_ms =
+            (now_ms + Job::RENEWAL_INTERVAL_MS / 2).next_multiple_of(Job::RENEWAL_INTERVAL_MS);
+        sleep(Duration::from_millis(due_ms - now_ms)).await;
+
         let database = &context.resources.database;
         if database.renew_recording_job(job, context.now_ms()).await == Ok(false) {
             return;
