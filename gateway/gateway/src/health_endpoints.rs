@@ -11,7 +11,7 @@ use tonic_health::ServingStatus;
 use crate::readiness::GatewayStatus;
 
 /// Update interval of the gRPC health status in milliseconds.
-const HEALTH_INTERVAL_MS: u64 = 250;
+const HEALTH_INTERVAL_MS: u64 = 500;
 
 impl HealthEndpointSource for GatewayStatus {
     async fn metrics(&self) -> Result<String, String> {

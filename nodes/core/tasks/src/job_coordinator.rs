@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// How often the workers receive the schedule.
-const SCHEDULE_INTERVAL: Duration = Duration::from_millis(500);
+const SCHEDULE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the SMS spools are counted.
 const SPOOL_COUNT_INTERVAL: Duration = Duration::from_secs(15);
 /// The most requests that are answered at once. A worker has one for each running round.
