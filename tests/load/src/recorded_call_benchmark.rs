@@ -100,6 +100,8 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
         statements.insert(variant.name.into(), json!(variant.cluster.costliest_statements()));
     }
 
+    let abandoned_sessions = variants[1].cluster.abandoned_sessions().await?;
+
     let samples = variants.iter().map(|variant| variant.cluster.meter.sample());
     let samples = samples.collect::<Result<Vec<_>, _>>()?;
     tokio::time::sleep(IDLE_TIME).await;
@@ -138,6 +140,7 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
     report.insert("target_cpu_ratio".into(), at_most(median(ratios(1)), 0.8));
     let database_ratio = median(ratios_of(&database_costs, 1));
     report.insert("target_postgres_cpu_ratio".into(), at_most(database_ratio, 0.15));
+    report.insert("target_abandoned_sessions".into(), at_most(abandoned_sessions as f64, 0.0));
     report.insert("target_size_ratio".into(), at_most(size_ratio(1), 1.1));
     Ok(report.into())
 }

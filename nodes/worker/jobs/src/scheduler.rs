@@ -1,7 +1,7 @@
 //! Leases the due jobs and runs their rounds. Each kind has its own loop and its own limit, so that
 //! no kind delays another.
 
-use std::{collections::BTreeMap, panic::AssertUnwindSafe, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, panic::AssertUnwindSafe, pin::pin, sync::Arc, time::Duration};
 
 use api_types::v1::{JobSchedule, ScheduledJob, task_failure::Reason};
 use fair_share::{Limits, on_behalf_of};
@@ -9,11 +9,11 @@ use futures::{FutureExt as _, future::join_all};
 use tokio::{
     sync::watch,
     task::{JoinError, JoinSet},
-    time::{Instant, sleep, sleep_until, timeout_at},
+    time::{Instant, sleep_until, timeout, timeout_at},
 };
 
 use crate::{
-    JobHost, JobKind, JobQueue, KINDS, Lease, Slot,
+    JobHost, JobKind, KINDS, Lease, Slot,
     kinds::DueJob,
     round::{Round, RoundError},
 };
@@ -22,7 +22,8 @@ use crate::{
 const SCHEDULE_LIFETIME: Duration = Duration::from_secs(3);
 /// How long a dead worker keeps a job. An SMS session lasts longer than this without a round.
 const LEASE_MS: u64 = 6_000;
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
+/// Most rounds take two seconds, and need no renewal.
+const RENEWAL_INTERVAL: Duration = Duration::from_millis(2_500);
 /// The longest delay of a job whose round was interrupted without a failure.
 const REFUSAL_RETRY_MS: u64 = 2_000;
 
@@ -230,12 +231,11 @@ async fn run_leased(kind: &JobKind, round: &Round, slot: &Slot, lease: Lease) ->
     };
 
     let outcome = match is_claimed {
-        Ok(true) => tokio::select! {
-            outcome = AssertUnwindSafe((kind.run)(round.clone())).catch_unwind() => {
-                outcome.unwrap_or(Err(RoundError::Failed))
-            }
-            Some(()) = renew_until_lost(&*round.host, queue, slot, lease) => return None,
-        },
+        Ok(true) => {
+            let work = AssertUnwindSafe((kind.run)(round.clone())).catch_unwind();
+            let outcome = while_leased(&*round.host, slot, lease, work).await?;
+            outcome.unwrap_or(Err(RoundError::Failed))
+        }
         Ok(false) => return None,
         Err(error) => round.report(Err(Reason::Temporary(error).into())).await.map(drop),
     };
@@ -254,21 +254,32 @@ async fn run_leased(kind: &JobKind, round: &Round, slot: &Slot, lease: Lease) ->
     Some(ended)
 }
 
-/// Renews a lease until a takeover or a rewind has removed it. Returns `None` without a queue.
-async fn renew_until_lost(
+/// Runs `work` and renews its lease. Returns `None` if a takeover or a rewind has removed the lease.
+async fn while_leased<T>(
     host: &dyn JobHost,
-    queue: Option<&dyn JobQueue>,
     slot: &Slot,
     lease: Lease,
-) -> Option<()> {
-    let queue = queue?;
+    work: impl Future<Output = T>,
+) -> Option<T> {
+    let Some(queue) = host.queue() else { return Some(work.await) };
+    let mut work = pin!(work);
     loop {
-        sleep(RENEWAL_INTERVAL).await;
-        // An error proves nothing, and aborting the round would repeat its requests in progress.
-        if queue.update(slot, Lease { due_ms: host.now_ms() + LEASE_MS, ..lease }).await
-            == Ok(false)
-        {
-            return Some(());
+        if let Ok(outcome) = timeout(RENEWAL_INTERVAL, &mut work).await {
+            return Some(outcome);
+        }
+
+        let mut renewal = queue.update(slot, Lease { due_ms: host.now_ms() + LEASE_MS, ..lease });
+        tokio::select! {
+            // An error proves nothing, and aborting the round would repeat its requests in progress.
+            renewed = &mut renewal => if renewed == Ok(false) {
+                return None;
+            },
+            outcome = &mut work => {
+                // Abandoning a transaction closes its connection, and a new one costs PostgreSQL as
+                // much as several recorded calls.
+                let _ = renewal.await;
+                return Some(outcome);
+            }
         }
     }
 }

@@ -130,6 +130,13 @@ impl RecordingCluster {
         self.postgres.database.costliest_statements(self.recorded)
     }
 
+    /// Returns the connections that the worker has dropped. Each new one costs as much as several calls.
+    pub(super) async fn abandoned_sessions(&mut self) -> anyhow::Result<u64> {
+        let sql =
+            "SELECT sessions_abandoned FROM pg_stat_database WHERE datname = current_database()";
+        Ok(self.database.numbers::<1>(sql).await?[0])
+    }
+
     /// Returns the number of chunk objects in the default store.
     pub(super) fn stored_chunks(&self) -> usize {
         count_files(&self.cluster.directory().join("recordings/chunks"))

@@ -13,9 +13,10 @@ use api_types::v1::{
     webhook_result, webhook_task,
 };
 use futures::future::BoxFuture;
-use tokio::task::JoinHandle;
+use tokio::{task::JoinHandle, time::sleep};
 
 use super::*;
+use crate::JobQueue;
 
 const HEARTBEAT: Duration = Duration::from_millis(500);
 
@@ -34,6 +35,9 @@ struct State {
     leases: BTreeMap<Slot, Lease>,
     /// How often the workers have read the leases.
     queue_reads: usize,
+    /// How long an update of a lease takes, and how many have begun but not ended.
+    update_ms: u64,
+    open_updates: usize,
     /// How long each tenant's tasks take, in milliseconds. The default is 10.
     task_ms: BTreeMap<&'static str, u64>,
     /// True if the expiry of history always has another batch.
@@ -225,7 +229,13 @@ impl JobQueue for Cluster {
         let mut state = self.state();
         let stored = state.leases.get_mut(slot).filter(|it| it.started_ms == lease.started_ms);
         let is_updated = stored.map(|stored| *stored = lease).is_some();
-        Box::pin(async move { Ok(is_updated) })
+        state.open_updates += 1;
+        let duration = Duration::from_millis(state.update_ms);
+        Box::pin(async move {
+            sleep(duration).await;
+            self.state().open_updates -= 1;
+            Ok(is_updated)
+        })
     }
 }
 
@@ -268,6 +278,21 @@ async fn two_workers_never_hold_one_job() {
     advance(600).await;
     let started = cluster.started(Id::HistoryRetention, "main");
     assert!(matches!(started[..], [Started { has_ended: true, .. }]), "{started:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_renewal_is_abandoned_whenever_its_round_ends() {
+    for task_ms in (0..2 * LEASE_MS).step_by(150) {
+        let cluster = Cluster::new(&[(Id::HistoryRetention, "main")]);
+        cluster.state().task_ms.insert("main", task_ms);
+        cluster.state().update_ms = 200;
+        let _worker = cluster.start(0, true);
+
+        advance(20).await;
+        let state = cluster.state();
+        assert_eq!(state.open_updates, 0, "{task_ms} ms");
+        assert!(state.leases.len() == 1 && state.leases.values().all(|lease| !lease.is_running));
+    }
 }
 
 #[tokio::test(start_paused = true)]
