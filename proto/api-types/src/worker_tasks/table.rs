@@ -164,7 +164,8 @@ pub mod conversations {
         Read(ReadConversations) -> (conversations: Vec<Conversation>) => REQUEST.budget(Budget::MessageReads);
         Search(ConversationSearch) -> (conversations: Vec<Conversation>, next: NextPage) => REQUEST;
         ReadAttachment(AttachmentAddress) -> (attachment: Option<ConversationAttachment>) => TRANSFER;
-        Erase(EraseConversations) -> (erased: ErasedConversations) => REQUEST.outside().timeout_s(600);
+        Erase(EraseConversations as request) -> (erased: ErasedConversations)
+            => if request.dry_run { REQUEST } else { REQUEST.outside() }.timeout_s(600);
         CleanUp(MessageCleanup) -> (has_more: bool) => REQUEST.budget(Budget::RecordingJobs).timeout_s(300);
     }
 }

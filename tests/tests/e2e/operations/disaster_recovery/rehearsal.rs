@@ -85,6 +85,11 @@ fn rehearsal_takes_calls_but_contacts_nobody_and_deletes_nothing() -> anyhow::Re
         ensure!(!output.status.success() && text.contains("is a rehearsal"), "{command:?}: {text}");
     }
 
+    let found = site.fixture.cordctl(&["forget", "+4915112340001", "--dry-run"])?.to_string();
+    ensure!(found.contains("conversations") && !found.contains("rehearsal"), "{found}");
+    let checks = combined_output(&site.fixture.cluster.cordctl(&["doctor"])?);
+    ensure!(checks.contains("is a rehearsal") && !checks.contains("inbound only"), "{checks}");
+
     ensure!(site.fixture.contacted()? == contacted, "somebody was called or texted");
     let reached = outside.take_contacts();
     ensure!(reached.is_empty(), "the rehearsal has contacted {reached:?}");

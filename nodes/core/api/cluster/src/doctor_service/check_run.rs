@@ -75,6 +75,14 @@ impl DoctorService {
         let has_inboxes = documents.is_some_and(|it| it.of_kind_named("Inbox").next().is_some());
         results.extend(self.check_required_workers(&processes, &checks, &results, has_inboxes));
         results.extend(unused_dependencies(&results));
+        if self.dispatcher.is_rehearsal() {
+            // A gateway takes all of a rehearsal's trunks for inbound ones.
+            let trunk = Check::Dependency(DependencyKind::Trunk).label();
+            for result in results.iter_mut().filter(|it| it.check == trunk) {
+                "this cluster is a rehearsal, which contacts no trunk"
+                    .clone_into(&mut result.message);
+            }
+        }
 
         results
             .sort_by_cached_key(|it| (position(&it.check), it.target.clone(), it.process.clone()));
