@@ -8,6 +8,7 @@ mod erasure;
 mod fair_shares;
 mod figure_agreement;
 mod history_export;
+mod online_migration;
 pub(crate) mod planning;
 mod planning_load;
 mod time_syntax;

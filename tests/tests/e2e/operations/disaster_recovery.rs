@@ -12,6 +12,7 @@ use anyhow::{Context as _, ensure};
 use history_db::testing::TestDatabase;
 use nix::sys::signal::Signal;
 use tests::{
+    condition_polling::wait_for_command_with_timeout,
     fixtures::database_fixture::{DatabaseFixture, SMPP_PASSWORD, Source, write_list},
     processes::{dev_cluster::binary, doc_command_runner::DocCommandShell},
 };
@@ -70,6 +71,34 @@ fn site_is_restored_when_the_cluster_backup_is_the_oldest() -> anyhow::Result<()
 #[ignore = "starts PostgreSQL and two clusters; `make nightly` runs it"]
 fn site_is_restored_when_the_cluster_backup_is_the_newest() -> anyhow::Result<()> {
     lose_and_restore_site([DATABASE, STORE, CLUSTER])
+}
+
+#[test]
+#[ignore = "starts PostgreSQL and two clusters; `make nightly` runs it"]
+fn recordings_that_only_the_store_has_return_without_a_command() -> anyhow::Result<()> {
+    let mut site = Site::start()?;
+    site.follow("Back up the keys")?;
+    site.back_up(DATABASE)?;
+    site.fixture.wait_for_inbound_calls(5)?;
+    site.back_up(STORE)?;
+    site.back_up(CLUSTER)?;
+    site.destroy()?;
+
+    for heading in [
+        "1. Restore the cluster",
+        "2. Take calls again",
+        "3. Restore the store and the master key",
+        "4. Restore the database",
+    ] {
+        site.follow(heading)?;
+    }
+    let count = || select_number(&site.database, "SELECT COUNT(*) FROM stored_recordings");
+    let restored = count()?;
+    site.fixture.process("w1")?.start()?;
+    wait_for_command_with_timeout("the reindex begins", Duration::from_secs(120), || {
+        (count().ok()? > restored).then_some(())
+    })?;
+    site.fixture.check_recordings()
 }
 
 /// Takes the backups in this order, with users' changes after the first and a new recording key after
