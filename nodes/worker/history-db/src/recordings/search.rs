@@ -111,6 +111,7 @@ impl Database {
         if ranges.is_empty() {
             return Ok(RecordingPage::default());
         }
+
         let others: String = filters.iter().map(|it| format!(" AND {}", it.condition)).collect();
         let period = period(&mut statement, search);
         let select = |(number, range): (usize, &IndexRange)| {
@@ -135,6 +136,7 @@ impl Database {
             selects.join(" UNION "),
             page_size + 1
         );
+
         // Every contact's page asks for the recordings of its call.
         let mut found: Vec<FoundRecording> = match search.call {
             0 => statement.fetch_all(&sql).await?,
