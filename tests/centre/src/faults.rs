@@ -16,7 +16,7 @@ use tests::{
 };
 
 use crate::{
-    installation::{self, GATEWAYS, Installation, NODES, PROCESSES, retry, run_line},
+    installation::{self, Database, GATEWAYS, Installation, NODES, PROCESSES, retry, run_line},
     ledger::{Entry, Event, Fault, OPERATOR, Purpose, Sound},
     people::{self, Stage},
 };
@@ -42,7 +42,7 @@ const CENTRE_PREFIX: &str = "+4930555";
 pub(crate) fn budget_ms(fault: Fault) -> u64 {
     let seconds = match fault {
         Fault::GatewayDrain | Fault::GatewaySigterm | Fault::DiskHang => 45,
-        Fault::GatewaySigkill => 70,
+        Fault::GatewaySigkill | Fault::DatabaseRestore => 70,
         Fault::ClockHoursAhead
         | Fault::ClockHoursBehind
         | Fault::ClockDaysAhead
@@ -163,6 +163,7 @@ fn inject(
         Fault::RollingUpgrade => upgrade(installation),
         Fault::DiskHang => hang_disk(tenant_leader),
         Fault::DatabaseAway => stop_database(installation),
+        Fault::DatabaseRestore => restore_database(installation),
         Fault::GatewaysCutOff => cut_off_gateways(installation, stage),
         Fault::ClockHoursAhead => shift_clocks(installation, 8 * HOUR_S),
         Fault::ClockHoursBehind => shift_clocks(installation, -8 * HOUR_S),
@@ -278,6 +279,32 @@ fn stop_database(installation: &mut Installation) -> anyhow::Result<String> {
 
     ensure!(is_away, "the stopped database answered a query");
     Ok(format!("PostgreSQL was stopped for {DATABASE_OUTAGE:?}, and a query failed"))
+}
+
+/// Replaces the database with a backup that lacks the latest recordings. The workers keep running.
+fn restore_database(installation: &mut Installation) -> anyhow::Result<String> {
+    let Installation { site, database, cluster, .. } = installation;
+    let ready = |database: &Database| -> anyhow::Result<u64> {
+        Ok(database
+            .query("SELECT COUNT(*) FROM recordings WHERE state = 'ready'")?
+            .trim()
+            .parse()?)
+    };
+    database.back_up()?;
+    let in_backup_max = ready(database)?;
+    thread::sleep(DATABASE_OUTAGE);
+    let lost = ready(database)? - in_backup_max;
+    ensure!(lost > 0, "no recording was published after the backup");
+
+    database.restore(site)?;
+    retry("the cluster has noticed the restore", || {
+        let history = cluster.cordctl("status")?["history"].take();
+        ensure!(history["rewinds"].is_array() && history["suspensions"].is_null(), "{history}");
+        Ok(())
+    })?;
+    // This ends the alert.
+    cluster.cordctl("database resume")?;
+    Ok(format!("PostgreSQL went back by {DATABASE_OUTAGE:?} and at least {lost} recordings"))
 }
 
 /// Drops the gateways' packets to the nodes, so that callers are turned away, until an alert fires.

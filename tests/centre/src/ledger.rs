@@ -142,6 +142,7 @@ pub(crate) enum Fault {
     RollingRestart,
     DiskHang,
     DatabaseAway,
+    DatabaseRestore,
     GatewaysCutOff,
     ClockHoursBehind,
     ClockDaysBehind,

@@ -19,14 +19,12 @@ pub(crate) struct Database {
 
 impl Database {
     pub(super) fn start(site: &mut Site) -> anyhow::Result<Self> {
-        let versions = fs::read_dir("/usr/lib/postgresql")?.flatten().map(|it| it.path());
-        let programs = versions.max().context("PostgreSQL is not installed")?.join("bin");
-        let programs = programs.display();
-        let data = format!("{SCRATCH}/tmp/postgres");
+        let programs = programs()?;
+        let data = data_folder();
         run_line(&format!(
             "{AS_POSTGRES} {programs}/initdb -U postgres -E UTF8 --no-locale {data}"
         ))?;
-        fs::write(format!("{data}/pg_hba.conf"), "host all all samenet trust\n")?;
+        fs::write(format!("{data}/pg_hba.conf"), "host all,replication all samenet trust\n")?;
 
         let delay =
             PacketDelay::start_in(&site.net, SCRATCH.as_ref(), "db", ROUND_TRIP, Duration::ZERO)?;
@@ -59,6 +57,36 @@ impl Database {
         kill(site.machine("db").pid()?, Signal::SIGINT)?;
         site.machine("db").wait_for_exit().map(drop)
     }
+
+    /// Takes a base backup of the running server.
+    pub(crate) fn back_up(&self) -> anyhow::Result<()> {
+        run_line(&format!(
+            "{AS_POSTGRES} {}/pg_basebackup --host=db.centre.test --username=postgres \
+             --checkpoint=fast --pgdata={}.backup",
+            programs()?,
+            data_folder()
+        ))
+        .map(drop)
+    }
+
+    /// Restarts PostgreSQL on that backup.
+    pub(crate) fn restore(&self, site: &mut Site) -> anyhow::Result<()> {
+        self.stop(site)?;
+        let data = data_folder();
+        fs::remove_dir_all(&data)?;
+        fs::rename(format!("{data}.backup"), &data)?;
+        site.start("db")?;
+        retry("the database is back", || self.query("SELECT 1")).map(drop)
+    }
+}
+
+fn programs() -> anyhow::Result<String> {
+    let versions = fs::read_dir("/usr/lib/postgresql")?.flatten().map(|it| it.path());
+    Ok(versions.max().context("PostgreSQL is not installed")?.join("bin").display().to_string())
+}
+
+fn data_folder() -> String {
+    format!("{SCRATCH}/tmp/postgres")
 }
 
 fn psql(url: &str, sql: &str) -> anyhow::Result<String> {

@@ -124,6 +124,7 @@ fn affects_nodes(fault: Fault) -> bool {
         | Fault::GatewaySigterm
         | Fault::GatewaySigkill
         | Fault::DatabaseAway
+        | Fault::DatabaseRestore
         | Fault::GatewaysCutOff => false,
     }
 }
