@@ -293,8 +293,11 @@ fn restore_database(installation: &mut Installation) -> anyhow::Result<String> {
     database.back_up()?;
     let in_backup_max = ready(database)?;
     thread::sleep(DATABASE_OUTAGE);
-    let lost = ready(database)? - in_backup_max;
-    ensure!(lost > 0, "no recording was published after the backup");
+    let lost = retry("a recording is published after the backup", || {
+        let lost = ready(database)?.saturating_sub(in_backup_max);
+        ensure!(lost > 0, "there are still {in_backup_max}");
+        Ok(lost)
+    })?;
 
     database.restore(site)?;
     retry("the cluster has noticed the restore", || {
