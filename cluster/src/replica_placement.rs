@@ -216,6 +216,20 @@ pub fn plan(state: &ObservedClusterState, limits: &PlacementLimits) -> Vec<Place
     steps
 }
 
+/// Returns the shard and the node of each running learner that is to become a voter but has not caught
+/// up yet. A plan has no step for it meanwhile, although placement is not complete.
+#[must_use]
+pub fn awaited_learners(state: &ObservedClusterState, limits: &PlacementLimits) -> Vec<(u32, u64)> {
+    let mut awaited = Vec::new();
+    for (number, wanted) in target_voters::voters(state, limits) {
+        let Some(shard) = state.shards.get(&number) else { continue };
+        let behind = shard.learners.difference(&shard.caught_up);
+        let behind = behind.filter(|node| wanted.contains(node) && state.is_up(**node));
+        awaited.extend(behind.map(|node| (number, *node)));
+    }
+    awaited
+}
+
 /// Chooses the initial voters of a new shard from the live nodes, preferring different zones and
 /// then nodes with fewer replicas.
 #[must_use]

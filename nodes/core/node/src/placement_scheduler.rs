@@ -12,7 +12,7 @@ use std::{
 };
 
 use cluster::replica_placement::{
-    DesiredNodeState, ObservedClusterState, PlacementLimits, PlacementStep, plan,
+    DesiredNodeState, ObservedClusterState, PlacementLimits, PlacementStep, awaited_learners, plan,
 };
 use futures::future::join_all;
 use proto::v1::{
@@ -167,7 +167,11 @@ impl PlacementScheduler {
                 Vec::new()
             };
             tracing::debug!(?observed, "checking shard placement");
-            let step_texts: Vec<String> = steps.iter().map(ToString::to_string).collect();
+            let waits = awaited_learners(&observed, &self.limits).into_iter();
+            let waits =
+                waits.map(|(shard, node)| format!("shard {shard}: let learner n{node} catch up"));
+            let step_texts: Vec<String> =
+                steps.iter().map(ToString::to_string).chain(waits).collect();
             self.observations.with(|state| {
                 (state.cluster, state.next_steps) = (observed.clone(), step_texts.clone())
             });

@@ -140,12 +140,12 @@ async fn shards_can_be_added_and_leaders_moved() {
         .add_shards(request)
         .await
         .expect("adding the shard succeeds");
-    let view = cluster
-        .wait_for_view("shards 2 and 3 have leaders", |view| {
-            (view.shards.len() == 4 && is_stable(view)).then(|| view.clone())
+    cluster
+        .wait_for_view("shards 2 and 3 have leaders and three voters", |view| {
+            let has_voters = view.shards.iter().all(|shard| shard.voters == [1, 2, 3]);
+            (view.shards.len() == 4 && has_voters && is_stable(view)).then_some(())
         })
         .await;
-    assert!(view.shards.iter().all(|shard| shard.voters == [1, 2, 3]));
     for to in ["n1", "n2", "n3"] {
         let request = proto::v1::MoveLeaderRequest { shard: 3, to: to.into(), by: "test".into() };
         cluster
