@@ -410,7 +410,29 @@ impl AsyncWrite for AcceptedConnection {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
+    use tokio::io::AsyncReadExt as _;
+    use tokio_stream::StreamExt as _;
+
     use super::*;
+
+    #[test]
+    fn connection_is_read_without_the_runtime_that_accepted_it() -> io::Result<()> {
+        let new_runtime = || runtime::Builder::new_current_thread().enable_all().build();
+        let accepting = new_runtime()?;
+        let listener = accepting.block_on(TcpListener::bind("127.0.0.1:0"))?;
+        let mut client = std::net::TcpStream::connect(listener.local_addr()?)?;
+        let accepted =
+            accepting.block_on(async { ClusterTls::off().accept(listener).next().await });
+        let mut connection = accepted.expect("the listener runs")?;
+
+        // Nothing drives the first runtime from here on.
+        client.write_all(&[7])?;
+        let reading = async { timeout(Duration::from_secs(60), connection.read_u8()).await };
+        assert_eq!(new_runtime()?.block_on(reading)??, 7);
+        Ok(())
+    }
 
     #[test]
     fn handshake_limit_is_per_address() {

@@ -395,6 +395,25 @@ fn calls_are_found_by_the_titles_that_the_table_shows() {
 }
 
 #[test]
+fn many_views_are_refreshed_in_steps_of_bounded_work() {
+    let mut centre = Centre::with_agents(3_000);
+    for tab in 0..10 {
+        centre.open(tab, "boss", &[], Scope::Tenant);
+        centre.view(tab, ViewQuery { offset: tab as u32, ..first_page(ViewTable::Agents) });
+    }
+    centre.now_ms += 60_000;
+    centre.apply(DeskUpdate { agents: vec![agent("a20", "talking")], ..no_change() });
+
+    let mut has_more = centre.tabs.tick(&centre.state, centre.now_ms);
+    let mut refreshed = vec![centre.deliver()];
+    while has_more {
+        has_more = centre.tabs.refresh_views(&centre.state);
+        refreshed.push(centre.deliver());
+    }
+    assert_eq!(refreshed, [1; 10], "each of these views is a step's work");
+}
+
+#[test]
 fn titles_sort_by_the_value_of_their_numbers() {
     let mut centre = Centre::with_agents(12);
     centre.open(0, "boss", &[], Scope::Tenant);

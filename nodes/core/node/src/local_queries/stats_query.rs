@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fair_share::{Limits, Permit};
+use fair_share::{FairSemaphore, Limits, Permit};
 use history::{
     CurrentStatsInterval, STATS_ROWS_MAX, StatsAggregationError, aggregate_stats, stored_subject,
 };
@@ -73,7 +73,7 @@ impl LocalReplicaQueries {
     ) -> Result<StatsReply, StatsQueryError> {
         let _turn = match request.name.is_empty() {
             true => None,
-            false => Some(self.page_query_turn(tenant).await?),
+            false => Some(page_query_turn(&self.page_queries, tenant).await?),
         };
 
         let subject = stored_subject(&request.subject);
@@ -117,12 +117,39 @@ impl LocalReplicaQueries {
         reply.complete &= !has_restore_gap;
         Ok(reply)
     }
+}
 
-    async fn page_query_turn(&self, tenant: u32) -> Result<Permit, StatsQueryError> {
-        let turn = timeout(PAGE_QUERY_WAIT, self.page_queries.acquire(&tenant.to_string())).await;
-        turn.ok().and_then(Result::ok).ok_or_else(|| {
-            resource_limits::reached(ResourceLimit::PageStatistics);
-            StatsQueryError::Overloaded
-        })
+async fn page_query_turn(queries: &FairSemaphore, tenant: u32) -> Result<Permit, StatsQueryError> {
+    let turn = timeout(PAGE_QUERY_WAIT, queries.acquire(&tenant.to_string())).await;
+    turn.ok().and_then(Result::ok).ok_or_else(|| {
+        resource_limits::reached(ResourceLimit::PageStatistics);
+        StatsQueryError::Overloaded
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tonic::Code;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_busy_tenant_has_its_page_queries_shed() {
+        let queries = FairSemaphore::new("page_statistics", PAGE_QUERIES);
+        let mut running = Vec::new();
+        for _ in 0..PAGE_QUERIES.tenant_max {
+            running.push(page_query_turn(&queries, 1).await.expect("there is room"));
+        }
+
+        let refusal = page_query_turn(&queries, 1).await.err().map(Status::from);
+        assert_eq!(refusal.map(|status| status.code()), Some(Code::ResourceExhausted));
+        assert!(page_query_turn(&queries, 2).await.is_ok());
+
+        let finishing = async {
+            tokio::time::sleep(PAGE_QUERY_WAIT / 2).await;
+            running.pop();
+        };
+        let (turn, ()) = tokio::join!(page_query_turn(&queries, 1), finishing);
+        assert!(turn.is_ok(), "a short wait is no reason to refuse");
     }
 }
