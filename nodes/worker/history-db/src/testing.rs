@@ -178,12 +178,19 @@ impl TestDatabase {
     /// round trip.
     #[must_use]
     pub fn open_through_proxy(&self, latency: Duration) -> (Database, LatencyProxy) {
+        let (database, proxy) = self.open_distant_before_upgrade(latency);
+        database.set_cluster_version(cluster_version::LATEST_VERSION);
+        (database, proxy)
+    }
+
+    /// Combines [`Self::open_before_upgrade`] and [`Self::open_through_proxy`].
+    #[must_use]
+    pub fn open_distant_before_upgrade(&self, latency: Duration) -> (Database, LatencyProxy) {
         let server = self.address.expect("the database is PostgreSQL");
         let proxy = LatencyProxy::start(server, latency);
         let url = self.url.replacen(&server.to_string(), &proxy.address().to_string(), 1);
         let database = Database::open(&url.parse().expect("the URL is valid"));
         let database = database.expect("the database opens");
-        database.set_cluster_version(cluster_version::LATEST_VERSION);
         (database.with_journal(Arc::new(self.journal.clone())), proxy)
     }
 

@@ -1,8 +1,5 @@
 //! Fills the database by copying the last day's rows to earlier days, which is several times faster
 //! than ingest.
-//!
-//! The copies leave out the bulk that no timed query reads: segments, surveys, disposition events
-//! and the agent states of single calls.
 
 use history_db::{Database, Dialect, Value};
 
@@ -21,13 +18,26 @@ const TABLES: [&str; 5] = [
     "last_calls",
 ];
 
-/// `further` can name `stored_segments` and `stored_dispositions`.
-pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre, further: &[&str]) {
+/// What the earlier days have.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Detail {
+    /// What the timed searches and reports read.
+    Searchable,
+    /// Also the segments, the disposition events and the agent states of single calls.
+    Complete,
+}
+
+pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre, detail: Detail) {
+    let further: &[&str] = match detail {
+        Detail::Searchable => &[],
+        Detail::Complete => &["stored_segments", "stored_dispositions"],
+    };
     let is_postgres = db.dialect() == Dialect::Postgres;
     let ids: i64 = db.fetch_one("SELECT MAX(contact_id) FROM stored_contacts", &[]).await.unwrap();
     let ids = u64::try_from(ids).unwrap();
     let overriding = if is_postgres { "OVERRIDING SYSTEM VALUE" } else { "" };
     analyze(db).await;
+
     for days_ago in (1..centre.days).rev() {
         let copy = DayCopy { is_postgres, days_ago, id_offset: (centre.days - days_ago) * ids };
         // `last_calls` has one row for each caller, and the callers recur.
@@ -38,7 +48,7 @@ pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre, further
             let values: Vec<String> = columns.iter().map(|column| copy.value(column)).collect();
             let (columns, values) = (columns.join(", "), values.join(", "));
             for slice in 0..SLICES {
-                let (condition, params) = source_rows(table, slice, ids);
+                let (condition, params) = source_rows(table, slice, ids, detail);
                 let sql = format!(
                     "INSERT INTO {table} ({columns}) {overriding}
                     SELECT {values} FROM {table} WHERE {condition}"
@@ -86,7 +96,7 @@ impl DayCopy {
 }
 
 /// Returns the condition that selects a slice of the last day's rows, and its parameters.
-fn source_rows(table: &str, slice: u64, ids: u64) -> (String, Vec<Value>) {
+fn source_rows(table: &str, slice: u64, ids: u64, detail: Detail) -> (String, Vec<Value>) {
     let [from, until] = [slice, slice + 1].map(|slice| LAST_DAY_MS + slice * DAY_MS / SLICES);
     let condition = match table {
         "stored_contacts" | "contact_participants" | "stored_segments" => {
@@ -106,10 +116,13 @@ fn source_rows(table: &str, slice: u64, ids: u64) -> (String, Vec<Value>) {
         }
         // A day's states begin with the logout of the evening before, and end before the next one.
         _ => {
-            let condition = "tenant = 'main' AND started_at >= $1 AND started_at < $2
-                AND ended_at >= $3 AND state IN ('logged-out', 'not-ready', 'ready')";
+            let condition = format!(
+                "tenant = 'main' AND started_at >= $1 AND started_at < $2 AND ended_at >= $3
+                AND ({} OR state IN ('logged-out', 'not-ready', 'ready'))",
+                detail == Detail::Complete
+            );
             let from = if slice == 0 { from - DAY_MS / 2 } else { from };
-            return (condition.to_owned(), [from, until, LAST_DAY_MS].map(Value::Time).to_vec());
+            return (condition, [from, until, LAST_DAY_MS].map(Value::Time).to_vec());
         }
     };
     (condition, Vec::new())

@@ -1,4 +1,4 @@
-//! Times routine work in one centre after a number of calls. Two runs show what grows with its age.
+//! Times the migrations and routine work in one centre after a number of calls. Two runs show what grows with its age.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,8 @@ use history_db::{Database, testing::TestDatabase};
 
 use crate::{
     call_generator::{Centre, DAY_MS, LAST_DAY_MS},
-    day_copies::{copy_to_earlier_days, drop_indexes},
+    day_copies::{Detail, copy_to_earlier_days, drop_indexes},
+    online_migration,
     query_timing::{self, RUNS, Timing},
     recording_search::Recordings,
     store_day,
@@ -30,13 +31,18 @@ const HOUR_MS: u64 = DAY_MS / 24;
 const LARGE_TABLES: [&str; 4] =
     ["stored_contacts", "stored_segments", "stored_recordings", "recording_participants"];
 
-pub(crate) async fn measure(test: &TestDatabase, calls: u64) -> Vec<Timing> {
-    let days = calls.div_ceil(CALLS_PER_DAY).max(31);
-    let centre = Centre { days, calls_per_day: CALLS_PER_DAY, agents: 33, queues: 4 };
-    let recordings = Recordings::of(&centre, days);
-    fill(test, &centre, &recordings).await;
+pub(crate) async fn measure(
+    test: &TestDatabase,
+    calls: u64,
+    figures: &mut serde_json::Map<String, serde_json::Value>,
+) -> Vec<Timing> {
+    let centre = fill(test, &test.open_before_upgrade(), calls).await;
+    let recordings = Recordings::of(&centre, centre.days);
+    let (db, _proxy) = test.open_distant_before_upgrade(LATENCY);
+    figures.extend(online_migration::measure(&db, &centre).await);
 
-    let (db, _proxy) = test.open_through_proxy(LATENCY);
+    store_people(&db, &centre).await;
+    settle(test);
     let mut timings = profiled(test, "queries", query_timing::measure(&db, &centre)).await;
     timings.extend(profiled(test, "recordings", recordings.measure(&db)).await);
     timings.push(profiled(test, "erasure", erase_people(&db)).await);
@@ -45,22 +51,29 @@ pub(crate) async fn measure(test: &TestDatabase, calls: u64) -> Vec<Timing> {
     timings
 }
 
-async fn fill(test: &TestDatabase, centre: &Centre, recordings: &Recordings<'_>) {
-    let db = test.open();
-    store_day(&db, centre, LAST_DAY_MS, CALLS_PER_DAY).await;
+/// Stores a small centre's history of at least this number of recorded calls.
+async fn fill(test: &TestDatabase, db: &Database, calls: u64) -> Centre {
+    let days = calls.div_ceil(CALLS_PER_DAY).max(31);
+    let centre = Centre { days, calls_per_day: CALLS_PER_DAY, agents: 33, queues: 4 };
+    store_day(db, &centre, LAST_DAY_MS, CALLS_PER_DAY).await;
 
     let mut indexes = Vec::new();
     for table in LARGE_TABLES {
-        indexes.extend(drop_indexes(&db, table).await);
+        indexes.extend(drop_indexes(db, table).await);
     }
     // The recordings are marked as ready through this one.
     let backlog = indexes.extract_if(.., |sql| sql.contains("recordings_in_backlog"));
     backlog.for_each(|sql| test.run_script(&sql));
 
-    copy_to_earlier_days(&db, centre, &["stored_segments", "stored_dispositions"]).await;
-    recordings.fill(&db).await;
+    copy_to_earlier_days(db, &centre, Detail::Complete).await;
+    Recordings::of(&centre, days).fill(db).await;
     indexes.iter().for_each(|sql| test.run_script(sql));
-    store_people(&db, centre).await;
+    settle(test);
+    centre
+}
+
+/// Does now what PostgreSQL would otherwise do during a measurement.
+fn settle(test: &TestDatabase) {
     ["VACUUM ANALYZE", "CHECKPOINT"].iter().for_each(|sql| test.run_script(sql));
 }
 
@@ -69,7 +82,7 @@ async fn profiled<T>(test: &TestDatabase, name: &str, work: impl Future<Output =
     test.reset_profile();
     let result = work.await;
     println!("{name}: {} pages per run", test.pages_read() / RUNS);
-    test.costliest_statements(RUNS).iter().take(3).for_each(|line| println!("    {line}"));
+    test.costliest_statements(RUNS).iter().take(5).for_each(|line| println!("    {line}"));
     result
 }
 

@@ -29,7 +29,7 @@ const BATCH_BYTES: usize = 3 << 20;
 /// Every agent has had a call before the measurement starts.
 const WARM_UP_CONTACTS: u64 = 5_000;
 const MEASURED_CONTACTS: u64 = 8_000;
-const LATENCY: Duration = Duration::from_millis(1);
+const LATENCY: Duration = Duration::from_millis(2);
 
 /// The tables with indexes that new rows do not just append to, and the most copies that each gets.
 const COPIED_TABLES: [(&str, u64); 7] = [
@@ -78,6 +78,9 @@ pub(crate) async fn measure(
     let count = "SELECT COUNT(*) FROM stored_contacts";
     add("contacts before", db.fetch_one::<u64>(count, &[]).await.unwrap() as f64);
 
+    if db.dialect() == Dialect::Postgres {
+        test.reset_profile();
+    }
     let (cpu_before, sizes_before) = (test.server_cpu_time(), sizes(&db).await);
     let near = exporter.export(&db, MEASURED_CONTACTS).await;
     let (cpu, sizes_after) = (test.server_cpu_time() - cpu_before, sizes(&db).await);
@@ -90,6 +93,7 @@ pub(crate) async fn measure(
 
     if db.dialect() == Dialect::Postgres {
         add("PostgreSQL CPU per contact in microseconds", per_contact(cpu.as_secs_f64() * 1e6));
+        test.costliest_statements(near.contacts).iter().for_each(|line| println!("    {line}"));
 
         // Connecting does not count.
         let (db, proxy) = test.open_through_proxy(LATENCY);
@@ -97,7 +101,7 @@ pub(crate) async fn measure(
         let round_trips_before = proxy.round_trips();
         let far = exporter.export(&db, MEASURED_CONTACTS).await;
         let round_trips = proxy.round_trips() - round_trips_before;
-        add("contacts per second, 1 ms away", far.rate());
+        add("contacts per second, 2 ms away", far.rate());
         add("round trips per batch", round_trips as f64 / far.batches as f64);
     }
 

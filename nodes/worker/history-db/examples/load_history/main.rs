@@ -12,9 +12,9 @@
 //! transcripts, in a temporary database. With `campaigns`, it benchmarks the import and the
 //! dialling of a campaign with that number of contacts. With `ingest`, it measures how fast recorded
 //! calls with webhooks are stored beside that number of contacts. With `reports`, it times the
-//! monthly reports of a centre with that number of agents. With `migration`, it stores that number of
-//! complete calls in schema version 1, and times the migration beside ingest and searches. With
-//! `age`, it times routine work in one small centre after that number of calls, with PostgreSQL 2 ms away.
+//! monthly reports of a centre with that number of agents. With `age`, it stores that number of one small
+//! centre's recorded calls in schema version 1, with PostgreSQL 2 ms away. It then times each migration
+//! beside ingest and searches, and the routine work afterwards.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
@@ -43,8 +43,7 @@ const BATCH_RECORDS: usize = 5_000;
 /// The number of contacts over which the ingest rate is measured.
 const INGEST_CONTACTS_MAX: u64 = 100_000;
 /// These replace the settings that make PostgreSQL fast and small for tests.
-const POSTGRES_SETTINGS: [&str; 3] = ["fsync=on", "shared_buffers=1GB", "max_wal_size=4GB"];
-const PROFILE_SETTINGS: [&str; 4] =
+const POSTGRES_SETTINGS: [&str; 4] =
     ["fsync=on", "shared_buffers=1GB", "max_wal_size=4GB", TestDatabase::PROFILE_SETTINGS[0]];
 /// Reports only read, so their data is generated without most of the write-ahead log.
 const REPORT_SETTINGS: [&str; 4] =
@@ -57,7 +56,6 @@ fn main() {
     let temporary = match database.as_str() {
         "sqlite" => Some(TestDatabase::sqlite()),
         "postgres" if subject == ["reports"] => Some(TestDatabase::postgres_with(&REPORT_SETTINGS)),
-        "postgres" if subject == ["age"] => Some(TestDatabase::postgres_with(&PROFILE_SETTINGS)),
         "postgres" => Some(TestDatabase::postgres_with(&POSTGRES_SETTINGS)),
         _ => None,
     };
@@ -89,15 +87,11 @@ fn main() {
             report(timings, &mut figures);
             figures
         }
-        ([subject], Some(temporary)) if subject == "migration" => {
-            runtime.block_on(Box::pin(online_migration::measure(temporary, count)))
-        }
         ([subject], Some(temporary)) if subject == "age" && database == "postgres" => {
             let mut figures = serde_json::Map::from_iter([("contacts".to_owned(), count.into())]);
-            report(
-                runtime.block_on(Box::pin(history_age::measure(temporary, count))),
-                &mut figures,
-            );
+            let measuring = history_age::measure(temporary, count, &mut figures);
+            let timings = runtime.block_on(Box::pin(measuring));
+            report(timings, &mut figures);
             figures
         }
         _ => {
@@ -110,9 +104,7 @@ fn main() {
 
 fn exit_with_usage() -> ! {
     eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
-    eprintln!(
-        "       load_history sqlite|postgres COUNT transcripts|campaigns|ingest|reports|migration|age"
-    );
+    eprintln!("       load_history sqlite|postgres COUNT transcripts|campaigns|ingest|reports|age");
     std::process::exit(2)
 }
 
@@ -131,7 +123,7 @@ async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_js
     );
     let started = Instant::now();
     store_day(&db, centre, LAST_DAY_MS, centre.calls_per_day).await;
-    day_copies::copy_to_earlier_days(&db, centre, &[]).await;
+    day_copies::copy_to_earlier_days(&db, centre, day_copies::Detail::Searchable).await;
     println!("filled in {} s", started.elapsed().as_secs());
 
     let mut figures = serde_json::Map::new();
