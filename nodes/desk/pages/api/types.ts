@@ -5668,6 +5668,7 @@ export interface TenantRecordingStatus {
   pending_manifests: number;
   failing_manifests: number;
   locked_recordings: number;
+  pending_reindexes: number;
 }
 
 export interface TestFlowReply {

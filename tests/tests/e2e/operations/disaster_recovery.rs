@@ -14,7 +14,9 @@ use nix::sys::signal::Signal;
 use tests::{
     condition_polling::wait_for_command_with_timeout,
     fixtures::database_fixture::{DatabaseFixture, SMPP_PASSWORD, Source, write_list},
-    processes::{dev_cluster::binary, doc_command_runner::DocCommandShell},
+    processes::{
+        cli_runner::combined_output, dev_cluster::binary, doc_command_runner::DocCommandShell,
+    },
 };
 
 use crate::{
@@ -95,6 +97,14 @@ fn recordings_that_only_the_store_has_return_without_a_command() -> anyhow::Resu
     let count = || select_number(&site.database, "SELECT COUNT(*) FROM stored_recordings");
     let restored = count()?;
     site.fixture.process("w1")?.start()?;
+    site.fixture.wait("an erasure knows that recordings are missing", || {
+        let forget = ["--tenant", "main", "forget", "+4915112349999", "--yes"];
+        let output = site.fixture.cluster.cordctl(&forget)?;
+        let text = combined_output(&output);
+        ensure!(!output.status.success() && text.contains("pending reindex"), "{text}");
+        Ok(())
+    })?;
+
     wait_for_command_with_timeout("the reindex begins", Duration::from_secs(120), || {
         (count().ok()? > restored).then_some(())
     })?;

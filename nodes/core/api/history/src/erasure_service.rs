@@ -266,20 +266,16 @@ impl ErasureService {
         let mut reports = Vec::new();
         for (store, search) in stores.iter().zip(searches) {
             let count = search.as_ref().map_or(0, |found| found.count as u64);
-            let has_more = search
-                .as_ref()
-                .is_ok_and(|it| it.truncated || is_truncated && !it.calls.is_empty());
+            let omission = search.as_ref().ok().and_then(|it| it.omission(is_truncated));
             let result = match search {
                 Ok(_) if dry_run => Ok(ErasureState::Searched),
                 Ok(_) => store.erase(subject, &tombstones).await.map(|()| ErasureState::Erased),
                 Err(error) => Err(error),
             };
             let (state, detail) = match result {
-                Ok(_) if has_more => (
-                    ErasureState::Incomplete,
-                    format!("one erasure covers {ERASED_CALLS_MAX} calls; repeat it for the rest"),
-                ),
-                Ok(state) => (state, String::new()),
+                Ok(state) => {
+                    omission.map_or((state, String::new()), |why| (ErasureState::Incomplete, why))
+                }
                 Err(StoreError::NotConfigured(why)) => (ErasureState::NotConfigured, why.into()),
                 Err(StoreError::Incomplete(why)) => (ErasureState::Incomplete, why),
             };

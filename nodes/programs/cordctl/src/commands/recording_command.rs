@@ -147,6 +147,9 @@ pub(crate) enum RecordingCommand {
     ///
     /// - `locked_recordings`: The recordings with objects that should be deleted, but that S3 Object
     ///   Lock still protects.
+    ///
+    /// - `pending_reindexes`: The periods that a restored database has lost, and that the workers have
+    ///   yet to reindex.
     Status,
     /// Rebuild the index of recordings from the recording store.
     ///

@@ -207,6 +207,9 @@ const SCRIPT_ANSWERS: TableSearch = TableSearch {
 pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedHistory, Error> {
     let person = PersonNumber::new(search);
     let tenant = TenantName::new(&search.tenant);
+    // This comes first, because a reindex that ends later adds rows behind the search.
+    let is_reindex_pending = db.pending_reindexes(tenant).await? > 0;
+
     let (mut by_call, mut truncated) = (BTreeMap::<u64, Vec<ErasedCall>>::new(), false);
     let script_answers = db.has_journal_tables().await?.then_some(&SCRIPT_ANSWERS);
     let index = NumberIndex::new(db, &person).await?;
@@ -252,6 +255,7 @@ pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedH
         found: Some(FoundCalls { calls, truncated }),
         quarantined_recordings: db.count_quarantined(tenant).await?,
         campaign_contacts: crate::campaigns::count_contacts(db, tenant, search).await?,
+        is_reindex_pending,
         ..recordings
     })
 }

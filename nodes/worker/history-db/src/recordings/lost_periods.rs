@@ -5,9 +5,9 @@ use std::{collections::BTreeSet, ops::Range};
 use api_types::TenantName;
 use cluster_version::Feature;
 
-use super::{Job, jobs::NewJob};
+use super::{Job, JobKind, jobs::NewJob};
 use crate::{
-    Error, Transaction, Value, migrations,
+    Database, Error, Transaction, Value, migrations,
     row::{self, Time},
     statement::distinct_values,
     value::system_time_ms,
@@ -22,6 +22,14 @@ impl Job {
     pub fn period(&self) -> Option<Range<u64>> {
         let (from_ms, until_ms) = self.file.split_once('-')?;
         Some(from_ms.parse().ok()?..until_ms.parse().ok()?)
+    }
+}
+
+impl Database {
+    /// Counts a tenant's lost periods that have yet to be reindexed.
+    pub(crate) async fn pending_reindexes(&self, tenant: TenantName<&str>) -> Result<u64, Error> {
+        let sql = "SELECT COUNT(*) FROM recording_jobs WHERE tenant = $1 AND kind = $2";
+        self.fetch_one(sql, &[tenant.into(), JobKind::Reindex.name().into()]).await
     }
 }
 

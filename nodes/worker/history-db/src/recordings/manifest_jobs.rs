@@ -109,6 +109,7 @@ impl Database {
         Ok(TenantRecordingStatus {
             tenant: tenant.display_name().to_owned(),
             locked_recordings: self.locked_recordings(tenant).await?,
+            pending_reindexes: self.pending_reindexes(tenant).await?,
             ..counts
         })
     }

@@ -61,6 +61,23 @@ pub(super) struct Found {
     pub(super) quarantined_recordings: u64,
     /// True if the search stopped at its limit.
     pub(super) truncated: bool,
+    /// True if the index lacks recordings that a reindex will bring back.
+    pub(super) is_reindex_pending: bool,
+}
+
+impl Found {
+    /// Returns why erasing what was found is not enough, and what to do.
+    pub(super) fn omission(&self, is_tombstone_truncated: bool) -> Option<String> {
+        if self.truncated || is_tombstone_truncated && !self.calls.is_empty() {
+            let max = api_types::erasure::ERASED_CALLS_MAX;
+            return Some(format!("one erasure covers {max} calls; repeat it for the rest"));
+        }
+        self.is_reindex_pending.then(|| {
+            "the recordings that a restored database has lost are still being reindexed; repeat the \
+             erasure when `cordctl recording status` shows no pending reindex"
+                .to_owned()
+        })
+    }
 }
 
 /// Why a store has erased nothing, or not everything.
@@ -359,6 +376,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
             count: found.count + result.campaign_contacts as usize,
             kept_recordings: result.kept_recordings,
             quarantined_recordings: result.quarantined_recordings,
+            is_reindex_pending: result.is_reindex_pending,
             calls_of_deleted_recordings: result.calls_of_deleted_recordings,
             ..found
         })

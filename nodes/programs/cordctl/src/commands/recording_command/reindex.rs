@@ -25,7 +25,7 @@ struct ReindexSummary {
 }
 
 impl_to_json! { TenantRecordingStatus =>
-    tenant, pending_manifests, failing_manifests, locked_recordings,
+    tenant, pending_manifests, failing_manifests, locked_recordings, pending_reindexes,
 }
 
 pub(super) async fn run(
@@ -101,5 +101,6 @@ impl TableRow for TenantRecordingStatus {
         TableColumn::count("PENDING MANIFESTS", |it| Some(it.pending_manifests)),
         TableColumn::count("FAILING", |it| Some(it.failing_manifests)),
         TableColumn::count("LOCKED", |it| Some(it.locked_recordings)),
+        TableColumn::count("PENDING REINDEXES", |it| Some(it.pending_reindexes)),
     ];
 }

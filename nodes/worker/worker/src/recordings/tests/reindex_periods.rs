@@ -1,6 +1,6 @@
 //! The reindex of a period, on request and after a loss of records.
 
-use proto::v1::RecordingPeriod;
+use proto::v1::{EraseHistoryTask, NumberSearch, RecordingPeriod, erase_history_task};
 
 use super::*;
 
@@ -26,6 +26,16 @@ impl Tenant {
             );
             self.db.query(&sql, &[]).await.expect("the statement succeeds");
         }
+    }
+
+    async fn is_erasure_incomplete(&self) -> bool {
+        let search = NumberSearch {
+            tenant: self.name.clone(),
+            number: "+4930555123".to_owned(),
+            ..NumberSearch::default()
+        };
+        let task = EraseHistoryTask { step: Some(erase_history_task::Step::Find(search)) };
+        self.db.erase(&task).await.expect("the search succeeds").is_reindex_pending
     }
 
     async fn indexed(&self) -> Vec<u64> {
@@ -71,7 +81,9 @@ async fn gap_in_the_records_is_reindexed_without_a_command() {
 
         // The nodes still have the records from the eighth call on.
         tenant.report_all(vec![records[7].clone()], true).await;
+        assert!(tenant.is_erasure_incomplete().await);
         tenant.wait(&worker, HOUR_MS).await;
+        assert!(!tenant.is_erasure_incomplete().await);
         assert_eq!(tenant.indexed().await, [1, 2, 3, 4, 5, 6, 7, 8]);
         assert_eq!(tenant.play(&worker, 5).await, [true; CHUNKS]);
         assert_eq!(tenant.next_job_ms().await, None);
