@@ -204,7 +204,7 @@ impl Location {
 
     /// Deletes a probe, which is written even to a wrong store.
     pub(super) async fn delete_probe(&self, name: &str) -> Result<Deletion, RecordingError> {
-        run_deletion(self.store.delete_object(name)).await
+        run_deletion(self.store.delete_replicated_object(name)).await
     }
 
     fn folder_to_clean(&self) -> Option<&PathBuf> {
