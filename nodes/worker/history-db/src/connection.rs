@@ -88,6 +88,8 @@ pub(crate) struct Connection {
     pub(crate) timeout: Duration,
     /// The pool resets this for each user.
     pub(crate) planning: Planning,
+    /// True if the session has the lock that marks the database as a real cluster's.
+    pub(crate) holds_live_lock: bool,
     /// True while a request runs, and for good once one has failed or was cancelled. A late cancel
     /// request therefore cannot hit the statement of another user.
     failed: bool,
@@ -138,6 +140,7 @@ impl Connector {
             engine,
             timeout,
             planning: Planning::EachTime,
+            holds_live_lock: false,
             failed: false,
             access,
             pipeline: Vec::new(),

@@ -5,6 +5,7 @@ pub(crate) mod batches;
 mod copy_progress;
 pub(crate) mod journal;
 mod migration_work;
+mod rehearsal_guard;
 mod schema_cache;
 pub(crate) mod transaction;
 
@@ -24,7 +25,7 @@ use futures::future::BoxFuture;
 pub(crate) use self::copy_progress::is_running;
 use self::{
     backlog_cache::BacklogCache, batches::Batches, copy_progress::CopyProgress,
-    schema_cache::SchemaCache,
+    rehearsal_guard::RehearsalGuard, schema_cache::SchemaCache,
 };
 use crate::{
     DatabaseUrl, Dialect, Error, JournalService, Row, Transaction, Value,
@@ -58,6 +59,7 @@ pub struct Database {
     /// The schema version that the cluster version calls for.
     schema_wanted: Arc<AtomicI64>,
     schema_cache: SchemaCache,
+    rehearsal_guard: RehearsalGuard,
     pub(crate) cluster_version: Arc<AtomicU32>,
     pub(crate) journal: Option<(Arc<dyn JournalService>, Recover)>,
     /// The database's ID, once the journal has accepted it.
@@ -93,6 +95,7 @@ impl Database {
             status_reader: pool(Access::Read, "status_connections", ONE_CONNECTION),
             schema_wanted: Arc::new(AtomicI64::new(BASE_SCHEMA)),
             schema_cache: SchemaCache::default(),
+            rehearsal_guard: RehearsalGuard::default(),
             cluster_version: Arc::default(),
             journal: None,
             journaled_id: Arc::default(),
@@ -132,6 +135,11 @@ impl Database {
     pub fn set_cluster_version(&self, cluster_version: u32) {
         self.cluster_version.fetch_max(cluster_version, Ordering::Relaxed);
         self.schema_wanted.fetch_max(migrations::schema_for(cluster_version), Ordering::Relaxed);
+    }
+
+    /// Says whether the cluster is a rehearsal, which must not write to a real cluster's database.
+    pub fn set_rehearsal(&self, is_rehearsal: bool) {
+        self.rehearsal_guard.set(is_rehearsal);
     }
 
     /// Returns true if the schema has the tables of cluster version 15. It migrates the schema first
@@ -176,7 +184,10 @@ impl Database {
     #[async_macros::boxed]
     pub async fn id(&self) -> Result<String, Error> {
         let mut connection = self.status_reader.get().await?;
+        self.rehearsal_guard.announce(&mut connection).await?;
+        self.rehearsal_guard.check(&mut connection).await?;
         self.check_version(&mut connection).await?;
+
         // A new connection checks this, but a provider also sets it on a running server whose disk is full.
         let read_only = "SELECT 1 WHERE current_setting('transaction_read_only')::bool";
         if self.dialect == Dialect::Postgres
@@ -299,7 +310,9 @@ impl Database {
     /// Returns a write connection, for the statements that cannot run in a transaction.
     pub(crate) async fn writer(&self) -> Result<PooledConnection, Error> {
         self.copy.check_not_running()?;
-        self.writers.get().await
+        let mut connection = self.writers.get().await?;
+        self.rehearsal_guard.check(&mut connection).await?;
+        Ok(connection)
     }
 
     /// Returns a write connection although a copy is running, for that copy itself.

@@ -254,8 +254,8 @@ impl TaskExecutor {
                 }
                 Some(node_message::Kind::Task(task)) => {
                     clock::observe(task.sent_at_ms, clock::Source::AnyNode);
-                    follow_node(task.cluster_version);
                     self.follow_rehearsal(task.is_rehearsal);
+                    follow_node(task.cluster_version);
                     let id = task.id;
                     let run = Arc::clone(&self).run(task, Arc::clone(&clients), results.clone());
                     running.insert(id, tasks.spawn(run));
@@ -268,8 +268,8 @@ impl TaskExecutor {
                 Some(node_message::Kind::Journal(reply)) => journal.receive(reply),
                 Some(node_message::Kind::JobSchedule(mut schedule)) => {
                     clock::observe(schedule.sent_at_ms, clock::Source::Leader);
-                    follow_node(schedule.cluster_version);
                     self.follow_rehearsal(schedule.is_rehearsal);
+                    follow_node(schedule.cluster_version);
                     self.sms.handover.follow(&mut schedule, self.is_store_failing());
                     self.jobs.receive_schedule(schedule, &results);
                 }
@@ -281,6 +281,9 @@ impl TaskExecutor {
     }
 
     fn follow_rehearsal(&self, is_rehearsal: bool) {
+        if let Some(history) = &self.history {
+            history.database().set_rehearsal(is_rehearsal);
+        }
         if let Some(archive) = &self.recordings {
             archive.set_rehearsal(is_rehearsal);
         }

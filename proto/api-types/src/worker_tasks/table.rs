@@ -314,14 +314,16 @@ pub mod recordings {
         GetStatus(bool) -> (status: TenantRecordingStatus) => REQUEST;
         CompareRetention(RetentionComparison) -> (impact: RetentionImpact) => REQUEST;
 
-        SetLegalHold(LegalHoldChange) -> (page: RecordingPage, released_reason: String) => REQUEST;
-        ReleaseLegalHold(LegalHoldChange) -> (page: RecordingPage, released_reason: String) => REQUEST;
+        // Releasing a hold carries out the erasures that it has deferred.
+        SetLegalHold(LegalHoldChange as change) -> (page: RecordingPage, released_reason: String)
+            => if change.reason.is_empty() { REQUEST.outside() } else { REQUEST };
+        ReleaseLegalHold(LegalHoldChange) -> (page: RecordingPage, released_reason: String) => REQUEST.outside();
         ListScopedHolds(bool) -> (legal_holds: Vec<ScopedLegalHold>) => REQUEST;
         CreateScopedHold(ScopedLegalHold) -> (created_hold: CreateLegalHoldResponse) => REQUEST;
-        ReleaseScopedHold(u64) -> (legal_holds: Vec<ScopedLegalHold>) => REQUEST;
+        ReleaseScopedHold(u64) -> (legal_holds: Vec<ScopedLegalHold>) => REQUEST.outside();
 
         CreateKey(u32) -> (key: RecordingKey) => KEYS;
-        RewrapPrivateKeys(bool) -> (keys: Vec<RecordingKey>) => KEYS;
+        RewrapPrivateKeys(bool) -> (keys: Vec<RecordingKey>) => KEYS.outside();
         SyncKeys(bool) -> (keys: Vec<RecordingKey>) => KEYS;
 
         // No work starts while a stalled worker holds this query.
@@ -331,9 +333,9 @@ pub mod recordings {
         RefreshManifests(bool) -> (progress: RecordingProgress) => BATCH.timeout_s(15);
         RewrapDataKeys(bool) -> (progress: RecordingProgress) => BATCH;
         SyncScopedHolds(bool) -> (progress: RecordingProgress) => BATCH;
-        ResumeErasures(String) -> (progress: RecordingProgress) => BATCH;
+        ResumeErasures(String) -> (progress: RecordingProgress) => BATCH.outside();
         SyncErasures(bool) -> (progress: RecordingProgress) => BATCH.outside();
-        Expire(RecordingExpiry) -> (progress: RecordingProgress) => BATCH;
+        Expire(RecordingExpiry) -> (progress: RecordingProgress) => BATCH.outside();
         Reindex(String) -> (reindexed: ReindexedRecordings, next_cursor: String) => BATCH;
         ReindexPeriod(RecordingPeriod) -> (reindexed: ReindexedRecordings, next_cursor: String) => BATCH;
     }

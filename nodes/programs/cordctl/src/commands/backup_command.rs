@@ -145,6 +145,12 @@ pub(crate) async fn run(
             let mut cluster = cluster()?;
             restore(&local_backup.path, rehearsal, &mut cluster).await?;
             super::token_command::warn_of_restored(&mut cluster).await;
+            if rehearsal {
+                eprintln!(
+                    "This cluster is now a rehearsal. Give its workers and gateways copies of the \
+                     database and the stores, never the originals."
+                );
+            }
             show(&view, output)
         }
     }

@@ -76,6 +76,8 @@ fn rehearsal_takes_calls_but_contacts_nobody_and_deletes_nothing() -> anyhow::Re
     let id = recordings[0]["id"].as_str().unwrap_or_default();
     for command in [
         ["recording", "delete", id, "--yes"].as_slice(),
+        &["recording", "release", id],
+        &["recording", "key", "rotate"],
         &["forget", "+4915112340001", "--yes"],
         &["sms", "send", "+4915112340001", "Hello"],
         &["backup", "save", &site.shell.dir().join("second.backup").to_string_lossy()],

@@ -77,10 +77,13 @@ impl DoctorService {
         results.extend(unused_dependencies(&results));
         if self.dispatcher.is_rehearsal() {
             // A gateway takes all of a rehearsal's trunks for inbound ones.
-            let trunk = Check::Dependency(DependencyKind::Trunk).label();
-            for result in results.iter_mut().filter(|it| it.check == trunk) {
-                "this cluster is a rehearsal, which contacts no trunk"
-                    .clone_into(&mut result.message);
+            let checks = [Check::Dependency(DependencyKind::Trunk), Check::Emergency];
+            let needs_trunk = |it: &&mut CheckResult| checks.iter().any(|c| it.check == c.label());
+            for result in results.iter_mut().filter(needs_trunk) {
+                result.message = "this cluster is a rehearsal, which contacts no trunk".to_owned();
+                if !result.remedy.is_empty() {
+                    result.remedy = "Let nobody rely on this cluster's phones.".to_owned();
+                }
             }
         }
 

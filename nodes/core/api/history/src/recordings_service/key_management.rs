@@ -45,6 +45,11 @@ impl RecordingsService {
         scope: TenantScope,
         force: bool,
     ) -> Result<RecordingKeyInfo, Status> {
+        if self.tasks.dispatcher.is_rehearsal() {
+            let why = "this cluster is a rehearsal, which keeps the production's keys";
+            return Err(Status::failed_precondition(why));
+        }
+
         let name = scope.tenant_or_default().into_owned();
         let read = move |directory: &Directory| find_tenant(directory, name.as_ref());
         let mut tenant = self.read_as_leader(read).await?;
