@@ -14,6 +14,7 @@ pub mod erasure_replay;
 mod evaluation_sampling;
 mod external_requests;
 mod history_export;
+pub mod history_gaps;
 mod ivr_http_lookups;
 mod job_coordinator;
 pub mod outbound_http_context;

@@ -81,9 +81,8 @@ impl Outage {
         Ok(Self { bulk, calls, database, recorded_ms, _folder: folder })
     }
 
-    /// Starts the database, and returns the number of contacts that are missing when it has caught up.
-    fn end(&mut self) -> anyhow::Result<usize> {
-        self.database.start();
+    /// Waits until the database has caught up, and returns the number of contacts that are missing.
+    fn count_missing(&mut self) -> anyhow::Result<usize> {
         self.bulk.wait_for_export(&self.database, CATCH_UP_TIMEOUT)?;
         let stored = query(&self.database, "SELECT 1 FROM contacts")?.len();
         Ok(1 + RECORDED_CALLS + self.bulk.made - stored)
@@ -94,7 +93,8 @@ impl Outage {
 #[ignore = "takes a minute; `make nightly` runs it"]
 fn nothing_is_lost_while_the_disk_has_room() -> anyhow::Result<()> {
     let mut outage = Outage::start()?;
-    ensure!(outage.end()? == 0);
+    outage.database.start();
+    ensure!(outage.count_missing()? == 0);
     let cluster = &mut outage.calls.cluster;
     wait_for_recordings(cluster, "recording list", "ready", 1 + RECORDED_CALLS)?;
 
@@ -123,7 +123,9 @@ fn a_full_disk_is_named_as_a_loss_and_the_audio_waits_in_quarantine() -> anyhow:
     outage.bulk.make(bulk_calls::AGENTS)?;
     outage.calls.cluster.query_until(&["status"], |it| it["history"]["buffer_percent"] == 100)?;
     in_node_folder(&mut outage.calls.cluster, "rm outbox/filler")?;
-    let missing = outage.end()? as u64;
+    outage.database.start();
+    check_erasure_awaits_reindex(&outage.calls.cluster)?;
+    let missing = outage.count_missing()? as u64;
 
     let cluster = &mut outage.calls.cluster;
     let ids =
@@ -157,6 +159,16 @@ fn a_full_disk_is_named_as_a_loss_and_the_audio_waits_in_quarantine() -> anyhow:
         it["losses"].is_null() && it["history"]["quarantined_audio"].is_null()
     })?;
     Ok(())
+}
+
+/// The first attempts come before the export has noticed its gap.
+fn check_erasure_awaits_reindex(cluster: &DevCluster) -> anyhow::Result<()> {
+    wait_for_command_with_timeout("an erasure reaches the database", CATCH_UP_TIMEOUT, || {
+        let output = cluster.cordctl(&["forget", "+4915112349999", "--yes"]).ok()?;
+        let text = combined_output(&output);
+        assert!(!output.status.success(), "{text}");
+        text.contains("pending reindex").then_some(())
+    })
 }
 
 fn check_another_tenant(cluster: &DevCluster, id: &str) -> anyhow::Result<()> {

@@ -101,7 +101,8 @@ fn recordings_that_only_the_store_has_return_without_a_command() -> anyhow::Resu
         let forget = ["--tenant", "main", "forget", "+4915112349999", "--yes"];
         let output = site.fixture.cluster.cordctl(&forget)?;
         let text = combined_output(&output);
-        ensure!(!output.status.success() && text.contains("pending reindex"), "{text}");
+        assert!(!output.status.success(), "it cannot be complete at any moment before: {text}");
+        ensure!(text.contains("pending reindex"), "{text}");
         Ok(())
     })?;
 

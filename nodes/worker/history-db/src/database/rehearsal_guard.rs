@@ -3,25 +3,36 @@
 //! A copy has the same contents as the original, including its ID, but not its sessions. Each worker of
 //! a real cluster therefore holds a shared advisory lock, and a rehearsal's worker looks for it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::{Dialect, Error, connection::Connection};
 
 /// The two halves of the lock's key: "cord" and "live" in ASCII.
 const KEY: [i32; 2] = [0x636f_7264, 0x6c69_7665];
 
-/// Whether this worker serves a rehearsal, once a node has said so. Clones share it.
+/// Clones share the state.
 #[derive(Clone, Default)]
-pub(super) struct RehearsalGuard(Arc<Mutex<Option<bool>>>);
+pub(super) struct RehearsalGuard(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// `None` until a node has said it.
+    is_rehearsal: Option<bool>,
+    /// This lasts, because the real cluster's workers hold no lock while they or the server restart.
+    has_seen_real_cluster: bool,
+}
 
 impl RehearsalGuard {
     pub(super) fn set(&self, is_rehearsal: bool) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(is_rehearsal);
+        self.state().is_rehearsal = Some(is_rehearsal);
     }
 
     fn is(&self, is_rehearsal: bool, connection: &Connection) -> bool {
-        let known = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known == Some(is_rehearsal) && connection.dialect() == Dialect::Postgres
+        self.state().is_rehearsal == Some(is_rehearsal) && connection.dialect() == Dialect::Postgres
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Takes or releases the lock on a connection that stays open.
@@ -38,7 +49,7 @@ impl RehearsalGuard {
         Ok(())
     }
 
-    /// Fails in a rehearsal if a real cluster uses the database.
+    /// Fails in a rehearsal once a real cluster has been seen to use the database.
     pub(super) async fn check(&self, connection: &mut Connection) -> Result<(), Error> {
         if !self.is(true, connection) {
             return Ok(());
@@ -49,11 +60,14 @@ impl RehearsalGuard {
             WHERE d.datname = current_database() AND l.locktype = 'advisory'
                 AND l.classid = {high} AND l.objid = {low} AND l.objsubid = 2"
         );
-        if connection.query(&sql, &[]).await?.is_empty() {
+        let is_locked = !connection.query(&sql, &[]).await?.is_empty();
+
+        let mut state = self.state();
+        state.has_seen_real_cluster |= is_locked;
+        if !state.has_seen_real_cluster {
             return Ok(());
         }
-        let why =
-            "a real cluster is using it, and this one is a rehearsal; set --database to a copy";
+        let why = "a real cluster uses it, and this one is a rehearsal; restart the worker with a copy as --database";
         Err(Error::Misconfigured(why.to_owned()))
     }
 }
@@ -84,6 +98,7 @@ mod tests {
         // A node's own worker serves the empty cluster that then becomes a rehearsal.
         real.set_rehearsal(true);
         real.id().await.expect("it has released its lock");
-        assert_eq!(rehearsal.has_journal_tables().await, Ok(true));
+        assert!(rehearsal.begin().await.is_err(), "the real cluster may only be restarting");
+        assert!(real.begin().await.is_ok());
     }
 }

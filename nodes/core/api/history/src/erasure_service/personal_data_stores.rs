@@ -9,7 +9,10 @@ use node::{
     acd_proto_conversion::id_to_hex, directory::Directory, grpc_metadata::call_with_timeout,
     task_dispatcher::WorkerTaskError, voicemail_store::ObjectStorePrefix,
 };
-use node_tasks::{erasure_replay::erase_from_database, recording_archive::RecordingTasks};
+use node_tasks::{
+    erasure_replay::erase_from_database, history_gaps::has_unreported_gap,
+    recording_archive::RecordingTasks,
+};
 use proto::v1::{
     AwaitTombstoneRequest, EraseCaller, EraseHistoryTask, ErasedCall, ErasureState, FoundCalls,
     RetainedRecording, StoreErasure, Tombstone, command, node_erasure_client::NodeErasureClient,
@@ -365,6 +368,10 @@ impl PersonalDataStore for HistoryDatabase<'_> {
         if !subject.has_number() {
             return Ok(Found::default());
         }
+        let ErasureService { querier, dispatcher, .. } = self.0;
+        let has_gap =
+            has_unreported_gap(&querier.shards, dispatcher).await.map_err(database_error)?;
+
         let mut result = self.run(erasure::Find(subject.search.clone())).await?;
         // A worker of the previous release returns only the IDs of the recordings with a legal hold.
         if result.kept_recordings.is_empty() {
@@ -376,7 +383,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
             count: found.count + result.campaign_contacts as usize,
             kept_recordings: result.kept_recordings,
             quarantined_recordings: result.quarantined_recordings,
-            is_reindex_pending: result.is_reindex_pending,
+            is_reindex_pending: has_gap || result.is_reindex_pending,
             calls_of_deleted_recordings: result.calls_of_deleted_recordings,
             ..found
         })
