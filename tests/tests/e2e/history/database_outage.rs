@@ -164,9 +164,9 @@ fn a_full_disk_is_named_as_a_loss_and_the_audio_waits_in_quarantine() -> anyhow:
 /// The first attempts come before the export has noticed its gap.
 fn check_erasure_awaits_reindex(cluster: &DevCluster) -> anyhow::Result<()> {
     wait_for_command_with_timeout("an erasure reaches the database", CATCH_UP_TIMEOUT, || {
-        let output = cluster.cordctl(&["forget", "+4915112349999", "--yes"]).ok()?;
+        let output = cluster.cordctl(&["forget", "+4915112349999", "--dry-run"]).ok()?;
         let text = combined_output(&output);
-        assert!(!output.status.success(), "{text}");
+        assert!(text.contains("incomplete"), "{text}");
         text.contains("pending reindex").then_some(())
     })
 }

@@ -78,15 +78,24 @@ fn erasure_leaves_no_version_in_a_versioned_bucket() -> anyhow::Result<()> {
     let s3 = S3Server::start(&ports)?;
     s3.put(&format!("{BUCKET}?versioning="), &[], VERSIONING)?;
     let it = record_call(ports, &s3, vec![format!("--recording-store=s3://{BUCKET}/cordboard")])?;
-    let count = |part| s3.list_versions(BUCKET).map(|xml| xml.matches(part).count()).ok();
-    ensure!(count(".ogg.enc</Key>") == Some(1));
+    let count = |element: &str, part: &str| {
+        let xml = s3.list_versions(BUCKET).ok()?;
+        let entries = xml.split(element).skip(1).filter_map(|rest| rest.split_once("</Key>"));
+        Some(entries.filter(|(key, _)| key.contains(part)).count())
+    };
+    wait_for("one file is left", || (count("<Version>", ".ogg.enc")? == 1).then_some(()))?;
 
     it.cluster.query(&["forget", "1234", "--yes"])?;
     wait_for("no version is left", || {
-        let counts = ["/chunks/", ".ogg.enc</Key>", ".manifest</Key>"].map(count);
+        let counts = ["/chunks/", ".ogg.enc", ".manifest"].map(|part| count("<Version>", part));
         (counts == [Some(0); 3]).then_some(())
     })
-    .with_context(|| it.cluster.logs())
+    .with_context(|| it.cluster.logs())?;
+
+    // The markers take the deletion to a replica, which has no chunks.
+    ensure!(count("<DeleteMarker>", ".ogg.enc") > Some(0));
+    ensure!(count("<DeleteMarker>", "/chunks/") == Some(0));
+    Ok(())
 }
 
 #[test]
@@ -101,9 +110,11 @@ fn bucket_with_object_lock_keeps_files_but_no_chunks() -> anyhow::Result<()> {
         format!("--recording-chunk-store=s3://{BUCKET}/cordboard"),
     ];
     let it = record_call(ports, &s3, flags)?;
-    wait_for("the chunks are deleted", || {
-        s3.list_versions(BUCKET).ok().filter(|xml| !xml.contains("/chunks/"))
-    })?;
+    // The store's marker stays in `chunks/markers`.
+    wait_for("the tenant's chunks are deleted", || {
+        s3.list_versions(BUCKET).ok().filter(|xml| !xml.contains("/chunks/1/"))
+    })
+    .with_context(|| format!("{:?}", s3.list_versions(BUCKET)))?;
 
     let erasure = it.cluster.cordctl(&["forget", "1234", "--yes"])?;
     let output = combined_output(&erasure);
