@@ -20,7 +20,9 @@ pub async fn has_unreported_gap(
     shards: &ShardRouter,
     dispatcher: &TaskDispatcher,
 ) -> Result<bool, WorkerTaskError> {
-    let Some(identity) = shards.queries().read_local_directory(identity).await.flatten() else {
+    let identity = shards.queries().read_local_directory(identity).await;
+    let Some(identity) = identity.ok_or_else(|| unknown("this node is overloaded or starting"))?
+    else {
         return Ok(false);
     };
     // The restore of a whole site leaves no gap, and shows only in the journal.
@@ -37,8 +39,15 @@ pub async fn has_unreported_gap(
         if next.is_some_and(|chunk| chunk.from > after && !chunk.entries.is_empty()) {
             return Ok(true);
         }
+        if nodes.is_empty() {
+            return Err(unknown("no node answered"));
+        }
     }
     Ok(false)
+}
+
+fn unknown(cause: &str) -> WorkerTaskError {
+    WorkerTaskError::Temporary(format!("could not check it for missing records, because {cause}"))
 }
 
 /// Returns `None` while the cluster reindexes nothing by itself.
