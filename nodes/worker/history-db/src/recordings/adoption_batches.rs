@@ -153,8 +153,7 @@ async fn write_files(
     let mut replaced = Vec::new();
     for adoption in adoptions.iter().filter(|it| !it.has_same_file()) {
         let Adoption { seen, manifest, .. } = adoption;
-        let cancel =
-            "DELETE FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = $3";
+        let cancel = &format!("DELETE FROM recording_jobs WHERE {}", super::jobs::JOB_KEY);
         tx.defer(cancel, &with_key(tenant, seen.id, [manifest.file.as_str().into()])).await?;
         replaced.extend(seen.stored().map(|_| seen.id));
     }

@@ -170,7 +170,7 @@ impl JobUpdate {
     async fn announce(&self, tx: &mut Transaction, file: &NewFile) -> Result<(), Error> {
         self.renew(tx).await?;
         if self.job.attempts > 1 {
-            let failing = "tenant = $1 AND recording_id = $2 AND kind || '' = 'delete_file'
+            let failing = "tenant || '' = $1 AND recording_id = $2 AND kind || '' = 'delete_file'
                 AND attempts > 1";
             let sql = format!(
                 "DELETE FROM recording_jobs WHERE {failing} AND file NOT IN
@@ -299,12 +299,12 @@ async fn publish(
     offered: &[Publishable<'_>],
 ) -> Result<Vec<bool>, Error> {
     // A deletion that has ever been claimed may have removed the file.
-    let cancel = "DELETE FROM recording_jobs
-        WHERE tenant = $1 AND recording_id = $2 AND file = $3 AND lease = 0 RETURNING lease";
+    let cancel =
+        format!("DELETE FROM recording_jobs WHERE {} AND lease = 0 RETURNING lease", jobs::JOB_KEY);
     let name = |publication: &Publication| publication.assembled.file.object.name.clone();
     let keys: Vec<_> =
         offered.iter().map(|(update, it, _)| update.key([name(it).into()])).collect();
-    let cancelled: Vec<Vec<i64>> = tx.fetch_pipelined(cancel, keys).await?;
+    let cancelled: Vec<Vec<i64>> = tx.fetch_pipelined(&cancel, keys).await?;
 
     let mut results = Vec::new();
     let mut new_files = Vec::new();

@@ -28,8 +28,13 @@ const BATCH_ROWS: usize = 1_000;
 /// Gives an existing job a fresh start, and revokes its lease.
 pub(super) const RESTART: &str = "lease = recording_jobs.lease + 1, waited_ms = 0, attempts = 0, fingerprint = NULL, key_error = NULL";
 /// Selects a job while its holder has the lease. The parameters are those of [`Job::fence`].
+///
+/// The tenant and the kind are expressions, which leaves only the primary key. With the statistics of a
+/// short queue, PostgreSQL would take their index, and read the whole backlog for each job.
 pub(super) const FENCE: &str =
-    "tenant = $1 AND recording_id = $2 AND file = $3 AND kind = $4 AND lease = $5";
+    "tenant || '' = $1 AND recording_id = $2 AND file = $3 AND kind || '' = $4 AND lease = $5";
+/// Selects a job by its key, in the same way.
+pub(super) const JOB_KEY: &str = "tenant || '' = $1 AND recording_id = $2 AND file = $3";
 
 /// What a job does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -320,7 +325,7 @@ impl Database {
                 OR EXISTS (SELECT 1 FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2)
                 AS is_known
             WHERE NOT EXISTS
-                (SELECT 1 FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = '')";
+                (SELECT 1 FROM recording_jobs WHERE tenant || '' = $1 AND recording_id = $2 AND file = '')";
         for recordings in recordings.chunks(BATCH_ROWS) {
             let mut tx = self.begin_for(tenant).await?;
             let keys = recordings.iter().map(|id| with_key(tenant, *id, [])).collect();

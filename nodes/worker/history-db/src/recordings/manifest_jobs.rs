@@ -136,8 +136,7 @@ impl Database {
         tenant: TenantName<&str>,
         erasures: &[(u64, String)],
     ) -> Result<(), Error> {
-        let sql =
-            "DELETE FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = $3";
+        let sql = &format!("DELETE FROM recording_jobs WHERE {}", super::jobs::JOB_KEY);
         let mut tx = self.begin_for(tenant).await?;
         for (recording, job) in erasures {
             tx.defer(sql, &with_key(tenant, *recording, [job.as_str().into()])).await?;

@@ -127,7 +127,7 @@ async fn the_round_trips_do_not_depend_on_the_size_of_a_batch() {
     assert!(round_trips < 150, "two batches took {round_trips} round trips");
 }
 
-async fn store(db: &Database, records: Vec<Record>) {
+pub(super) async fn store(db: &Database, records: Vec<Record>) {
     let previous = db.store(&batch("test", "", "", Vec::new())).await.expect("the cursor is read");
     let mut task = batch("test", &previous, &format!("{previous}+"), records);
     let events = ["call.ended", "agent.state_changed"].map(String::from).to_vec();
@@ -139,7 +139,7 @@ async fn store(db: &Database, records: Vec<Record>) {
     assert_eq!(db.store(&task).await, Ok(task.cursor.clone()));
 }
 
-fn calls(numbers: Range<u64>) -> Vec<Record> {
+pub(super) fn calls(numbers: Range<u64>) -> Vec<Record> {
     let (starts, ends) = starts_and_ends(numbers);
     [starts, ends].concat()
 }

@@ -2,6 +2,7 @@
 
 mod job_claims;
 mod missed;
+mod query_plans;
 mod safeguards;
 mod transcripts;
 

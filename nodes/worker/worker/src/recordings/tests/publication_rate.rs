@@ -17,7 +17,7 @@ const TIME_MAX: Duration = Duration::from_secs(900);
 #[ignore = "make nightly runs it"]
 async fn recordings_are_published_quickly_with_a_distant_database() {
     for latency_ms in [2, 10] {
-        let engine = TestDatabase::postgres();
+        let engine = TestDatabase::postgres_with(&TestDatabase::PROFILE_SETTINGS);
         let open = || engine.open_through_proxy(Duration::from_millis(latency_ms));
         let mut tenant = Tenant::new(&engine.open(), 1);
         let calls: Vec<Call> = (1..=RECORDINGS).map(|id| tenant.call(id)).collect();
@@ -33,6 +33,7 @@ async fn recordings_are_published_quickly_with_a_distant_database() {
         }
         let distant = std::mem::replace(&mut tenant.db, own);
 
+        engine.reset_profile();
         let (started, cpu_before) = (Instant::now(), engine.server_cpu_time());
         let processing = join_all(workers.iter().map(async |worker| {
             while started.elapsed() < TIME_MAX {
@@ -54,6 +55,7 @@ async fn recordings_are_published_quickly_with_a_distant_database() {
             per_recording(round_trips as f64),
             per_recording(cpu.as_secs_f64() * 1e3),
         );
+        engine.costliest_statements(RECORDINGS).iter().take(12).for_each(|it| println!("    {it}"));
         assert!(round_trips < 10 * RECORDINGS, "the recordings share their round trips");
         assert_eq!(tenant.ready_events().await, RECORDINGS.cast_signed());
     }
