@@ -154,14 +154,17 @@ async fn enqueue_for(
     let (mut deliveries, mut seen) = (Vec::new(), HashMap::new());
     for event in events {
         let id = row.add_delivery();
-        let repeats = seen.entry(&event.body).and_modify(|repeats| *repeats += 1).or_insert(0);
+        let repeats = seen.entry(event.identity()).and_modify(|repeats| *repeats += 1).or_insert(0);
         let key = row.ordering_key(&event.subject);
         let state = if busy_keys.insert(key.clone()) { "pending" } else { "blocked" };
         deliveries.push(vec![
             ("delivery_id", id.into()),
             ("webhook_id", row.id.into()),
             ("ordering_key", key.into()),
-            ("message_id", message_id::new(webhook, &event.subject, &event.body, *repeats).into()),
+            (
+                "message_id",
+                message_id::new(webhook, &event.subject, event.identity(), *repeats).into(),
+            ),
             ("event_type", event.event_type.name().into()),
             ("call_id", event.call_id().into()),
             ("body", event.body.as_str().into()),

@@ -31,6 +31,8 @@ pub(super) struct Event {
     pub(super) subject: String,
     pub(super) occurred_ms: u64,
     pub(super) body: String,
+    /// What the `webhook-id` is derived from, if that is not the body.
+    identity: Option<String>,
 }
 
 impl Event {
@@ -114,7 +116,7 @@ impl Event {
             _ => return None,
         };
         let body = body(event_type.name(), record.at_ms, TenantName::new(&record.tenant), data);
-        Some(Self { event_type, subject, occurred_ms: record.at_ms, body })
+        Some(Self { event_type, subject, occurred_ms: record.at_ms, body, identity: None })
     }
 
     /// Returns an event that comes from a worker instead of a record.
@@ -125,8 +127,16 @@ impl Event {
         data: Json,
         at_ms: u64,
     ) -> Self {
+        // After a restore, a worker announces the same file again at another time.
+        let is_file = event_type == WebhookEventType::RecordingReady;
+        let identity = is_file.then(|| format!("{}/{}", data["recording_id"], data["sha256"]));
         let body = body(event_type.name(), at_ms, tenant, data);
-        Self { event_type, subject: call_id.to_owned(), occurred_ms: at_ms, body }
+        Self { event_type, subject: call_id.to_owned(), occurred_ms: at_ms, body, identity }
+    }
+
+    /// Returns a text that is the same whenever this event is queued again.
+    pub(super) fn identity(&self) -> &str {
+        self.identity.as_ref().unwrap_or(&self.body)
     }
 
     /// Returns the ID of the event's call, if it concerns one.

@@ -13,11 +13,11 @@ const DIGITS: usize = 16;
 pub(super) fn new(
     webhook: &WebhookSubscription,
     subject: &str,
-    body: &str,
+    identity: &str,
     repeats: u32,
 ) -> String {
     let WebhookSubscription { tenant, name, .. } = webhook;
-    format!("{PREFIX}{subject}{}", short_hash(&format!("{tenant}/{name}/{repeats}/{body}")))
+    format!("{PREFIX}{subject}{}", short_hash(&format!("{tenant}/{name}/{repeats}/{identity}")))
 }
 
 /// Returns the subject that an ID begins with, through which its delivery can be found.

@@ -40,6 +40,12 @@ async fn finished_recording_is_adopted_from_every_earlier_state() {
         tenant.upload(&call, &[1]);
         tenant.wait(&worker, 2 * HOUR_MS).await;
         let finished = tenant.get(1).await;
+        let event_ids = async |tenant: &Tenant| {
+            let sql = "SELECT message_id FROM webhook_deliveries ORDER BY delivery_id";
+            tenant.db.fetch_all::<String>(sql, &[]).await.expect("the events are read")
+        };
+        let announced = event_ids(&tenant).await;
+        assert_ne!(announced[0], announced[1], "the late audio is a new event");
 
         for backup in &backups {
             let worker = tenant.restore(&engine, backup);
@@ -48,6 +54,7 @@ async fn finished_recording_is_adopted_from_every_earlier_state() {
             tenant.assert_finished(&worker, 1).await;
             assert_eq!(tenant.get(1).await, finished, "{backup:?}");
             assert_eq!(tenant.ready_events().await, events + 1, "only the whole file is announced");
+            assert_eq!(event_ids(&tenant).await.last(), announced.last(), "{backup:?}");
         }
         // Playback does not wait for the jobs.
         let worker = tenant.restore(&engine, &backups[2]);
