@@ -153,7 +153,16 @@ async fn finish(cluster: &mut ClusterConnection, version: u32) -> Result<Cluster
 async fn fetch_migration(cluster: &mut ClusterConnection, version: u32) -> Option<MigrationView> {
     let request = GetDatabaseMigrationRequest { cluster_version: version };
     let asking = cluster.send("upgrade", request, HistoryDatabaseClient::get_migration);
-    let found = timeout(MIGRATION_TIMEOUT, asking).await.ok()?.ok()?;
+    let found = match timeout(MIGRATION_TIMEOUT, asking).await {
+        Ok(Ok(found)) => found,
+        Err(_) | Ok(Err(CliError::Unreachable { .. })) => {
+            eprintln!(
+                "warning: no worker answered, so a migration of the database may be unfinished"
+            );
+            return None;
+        }
+        Ok(Err(_)) => return None,
+    };
     (found.is_running || found.next_schema_version > found.schema_version).then_some(
         MigrationView {
             is_running: found.is_running,
@@ -176,8 +185,9 @@ impl MigrationView {
         }
         let contacts = (*contacts_total > 0)
             .then(|| format!("{contacts_done} of about {contacts_total} contacts done, "));
+        let indexes = if *indexes_left == 1 { "index" } else { "indexes" };
         format!(
-            "The history database is being migrated: {}{indexes_left} indexes and about {time} left.",
+            "The history database is being migrated: {}{indexes_left} {indexes} and about {time} left.",
             contacts.unwrap_or_default()
         )
     }
