@@ -59,7 +59,7 @@ pub struct Database {
     /// The schema version that the cluster version calls for.
     schema_wanted: Arc<AtomicI64>,
     schema_cache: SchemaCache,
-    rehearsal_guard: RehearsalGuard,
+    pub(crate) rehearsal_guard: RehearsalGuard,
     pub(crate) cluster_version: Arc<AtomicU32>,
     pub(crate) journal: Option<(Arc<dyn JournalService>, Recover)>,
     /// The database's ID, once the journal has accepted it.

@@ -67,6 +67,9 @@ impl Database {
         Box::pin(crate::campaigns::store(&mut tx, task, &gap_tenants, &new_contacts)).await?;
         // This comes last, because deliveries wait for the rows that it locks.
         crate::webhook_outbox::enqueue(&mut tx, task).await?;
+        if !new_contacts.is_empty() {
+            self.rehearsal_guard.note_calls(&mut tx).await?;
+        }
         tenants.iter().for_each(|tenant| tx.record_checkpoint(*tenant));
         tx.commit().await?;
         Ok(task.cursor.clone())

@@ -110,6 +110,7 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(PENDING_WORK),
         Script::Indexes(include_str!("../migrations/0003_indexes.sql")),
         Script::Portable(include_str!("../migrations/0003_store_folders.sql")),
+        Script::Portable(include_str!("../migrations/0003_live_server.sql")),
         Script::Sqlite("DROP VIEW campaign_attempts"),
         Script::Portable(include_str!("../migrations/0003_caller_ids.sql")),
         Script::Postgres(include_str!("../migrations/0003_number_endings.sql")),
@@ -125,6 +126,8 @@ pub(crate) const JOURNAL_SCHEMA: i64 = 2;
 const QUARANTINE_SCHEMA: i64 = 3;
 /// The first schema version that has [`NUMBER_INDEXES`].
 pub(crate) const NUMBER_INDEX_SCHEMA: i64 = 3;
+/// The first schema version that notes the server on which a real cluster stores its calls.
+pub(crate) const LIVE_SERVER_SCHEMA: i64 = 3;
 /// The first schema version that has the caller IDs of campaign attempts.
 pub(crate) const CALLER_ID_SCHEMA: i64 = schema_for(Feature::CampaignCallerIds.since());
 

@@ -20,6 +20,7 @@ mod postgres_tls;
 mod quality;
 mod query_plans;
 mod recordings;
+mod rehearsal;
 mod script_answers;
 mod standby;
 mod text_contacts;

@@ -1,18 +1,26 @@
 //! Keeps a rehearsal out of the PostgreSQL database of a running cluster (ADR 0161).
 //!
 //! A copy has the same contents as the original, including its ID, but not its sessions. Each worker of
-//! a real cluster therefore holds a shared advisory lock, and a rehearsal's worker looks for it.
+//! a real cluster therefore holds a shared advisory lock, and a rehearsal's worker looks for it. For the
+//! time in which all those workers are down, they also note which running server has their calls.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::{Dialect, Error, connection::Connection};
+use crate::{
+    Dialect, Error, Transaction,
+    connection::Connection,
+    migrations::{self, LIVE_SERVER_SCHEMA},
+};
 
 /// The two halves of the lock's key: "cord" and "live" in ASCII.
 const KEY: [i32; 2] = [0x636f_7264, 0x6c69_7665];
+/// Differs in a copy on another server, and in one on the same server. It needs no privilege.
+const THIS_SERVER: &str = "(SELECT extract(epoch FROM pg_postmaster_start_time()) || '/' || oid
+    FROM pg_database WHERE datname = current_database())";
 
 /// Clones share the state.
 #[derive(Clone, Default)]
-pub(super) struct RehearsalGuard(Arc<Mutex<State>>);
+pub(crate) struct RehearsalGuard(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
@@ -27,8 +35,8 @@ impl RehearsalGuard {
         self.state().is_rehearsal = Some(is_rehearsal);
     }
 
-    fn is(&self, is_rehearsal: bool, connection: &Connection) -> bool {
-        self.state().is_rehearsal == Some(is_rehearsal) && connection.dialect() == Dialect::Postgres
+    fn is(&self, is_rehearsal: bool, dialect: Dialect) -> bool {
+        self.state().is_rehearsal == Some(is_rehearsal) && dialect == Dialect::Postgres
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -37,7 +45,7 @@ impl RehearsalGuard {
 
     /// Takes or releases the lock on a connection that stays open.
     pub(super) async fn announce(&self, connection: &mut Connection) -> Result<(), Error> {
-        let is_live = self.is(false, connection);
+        let is_live = self.is(false, connection.dialect());
         if is_live != connection.holds_live_lock {
             let action = if is_live { "lock" } else { "unlock" };
             let [high, low] = KEY;
@@ -49,9 +57,22 @@ impl RehearsalGuard {
         Ok(())
     }
 
+    /// Notes the server in a transaction that stores calls. The empty cluster that later becomes a
+    /// rehearsal has none.
+    pub(crate) async fn note_calls(&self, tx: &mut Transaction) -> Result<(), Error> {
+        if !self.is(false, tx.dialect()) || tx.schema_version() < LIVE_SERVER_SCHEMA {
+            return Ok(());
+        }
+        let sql = format!(
+            "UPDATE database_identity SET live_server = {THIS_SERVER}
+            WHERE live_server IS DISTINCT FROM {THIS_SERVER}"
+        );
+        tx.defer(&sql, &[]).await
+    }
+
     /// Fails in a rehearsal once a real cluster has been seen to use the database.
     pub(super) async fn check(&self, connection: &mut Connection) -> Result<(), Error> {
-        if !self.is(true, connection) {
+        if !self.is(true, connection.dialect()) {
             return Ok(());
         }
         let [high, low] = KEY;
@@ -60,45 +81,18 @@ impl RehearsalGuard {
             WHERE d.datname = current_database() AND l.locktype = 'advisory'
                 AND l.classid = {high} AND l.objid = {low} AND l.objsubid = 2"
         );
-        let is_locked = !connection.query(&sql, &[]).await?.is_empty();
+        let mut is_used = !connection.query(&sql, &[]).await?.is_empty();
+        if migrations::check_version(connection).await? >= LIVE_SERVER_SCHEMA {
+            let sql = format!("SELECT 1 FROM database_identity WHERE live_server = {THIS_SERVER}");
+            is_used |= !connection.query(&sql, &[]).await?.is_empty();
+        }
 
         let mut state = self.state();
-        state.has_seen_real_cluster |= is_locked;
+        state.has_seen_real_cluster |= is_used;
         if !state.has_seen_real_cluster {
             return Ok(());
         }
         let why = "a real cluster uses it, and this one is a rehearsal; restart the worker with a copy as --database";
         Err(Error::Misconfigured(why.to_owned()))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::testing::TestDatabase;
-
-    #[tokio::test]
-    async fn rehearsal_changes_nothing_while_a_real_cluster_uses_the_database() {
-        let test = TestDatabase::postgres();
-        let real = test.open_before_upgrade();
-        real.set_rehearsal(false);
-        real.id().await.expect("the database works");
-
-        let rehearsal = test.open();
-        rehearsal.set_rehearsal(true);
-        for error in [
-            rehearsal.has_journal_tables().await.err(),
-            rehearsal.begin().await.err(),
-            rehearsal.check_write().await.err(),
-            rehearsal.id().await.err(),
-        ] {
-            assert!(format!("{error:?}").contains("is a rehearsal"), "{error:?}");
-        }
-        assert_eq!(real.has_journal_tables().await, Ok(false), "the schema was not migrated");
-
-        // A node's own worker serves the empty cluster that then becomes a rehearsal.
-        real.set_rehearsal(true);
-        real.id().await.expect("it has released its lock");
-        assert!(rehearsal.begin().await.is_err(), "the real cluster may only be restarting");
-        assert!(real.begin().await.is_ok());
     }
 }
