@@ -19,7 +19,7 @@ MALLOC_CONF ?= thp:always,metadata_thp:always
 BUILD_OPTIMISED = MALLOC_CONF='$(MALLOC_CONF)' $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults reference-centre former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle screenshots image whisper-image push package release packages
+.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults reference-centre former nightly nightly-status load load-audio load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle screenshots image whisper-image push package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -116,10 +116,15 @@ load: packages load-programs ## Run the benchmarks for docs/performance.md: make
 	tests/packages.sh speech
 	$(MAKE) former FORMER=$(PREVIOUS)
 	$(OPTIMISED_DIR)/load --previous target/former/$(PREVIOUS)/target/$(PROFILE)/cordboard $(LOAD)
+	$(if $(LOAD),,$(MAKE) load-audio)
 
 load-cluster: load-programs ## Benchmark replication against etcd: writes per CPU-second, failover, idle shards and node catch-up
 	tests/packages.sh etcd
 	$(OPTIMISED_DIR)/load-cluster $(LOAD)
+
+load-audio: build ## Benchmark audio quality with PESQ, beside rtpengine and libopus: make load-audio [LOAD="--only Opus"]
+	tests/packages.sh audio-quality
+	tests/python.sh audio_quality main.py $(OPTIMISED_DIR) $(LOAD)
 
 load-dtmf: ## Benchmark the CPU that in-band DTMF detection adds to a relayed call leg
 	$(CARGO) run -q $(OPTIMISED) -p media --example talk_cost -- 480 10 InbandDtmf

@@ -21,6 +21,8 @@ wanted+=(/usr/sbin/pgbouncer:pgbouncer)
 [ "${1:-}" = linphone ] && wanted+=(linphonec:linphone-cli)
 # FFmpeg checks that other players can decode call recordings.
 [ "${1:-}" = ffmpeg ] && wanted+=(ffmpeg:ffmpeg)
+# The benchmark of audio quality builds PESQ, which is written in C, and its phones use FFmpeg's codecs.
+[ "${1:-}" = audio-quality ] && wanted+=(rtpengine:rtpengine-daemon ffmpeg:ffmpeg)
 # Firefox is the second browser in which an agent logs in and takes a call. Its Web Audio needs a sound server.
 [ "${1:-}" = firefox ] && wanted+=(firefox-esr:firefox-esr pulseaudio:pulseaudio)
 # libFuzzer is written in C++.
@@ -36,6 +38,11 @@ done
 # Recorded voices show how much speech the removal of DTMF mutes by mistake, and speak in the recording benchmarks.
 if [ "${1:-}" = speech ]; then
     for package in asterisk-core-sounds-fr-wav asterisk-core-sounds-ru-wav codec2-examples; do
+        dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
+    done
+fi
+if [ "${1:-}" = audio-quality ]; then
+    for package in asterisk-core-sounds-{en,fr,it}-wav codec2-examples libopus0 python3-dev; do
         dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
     done
 fi

@@ -19,4 +19,4 @@ fi
 exec 9>&-
 [ $# -gt 1 ] || exit 0
 [[ $2 = /* ]] && script=$2 || script=$folder/$2
-exec "$home/bin/python" "$script" "${@:3}"
+exec "$home/bin/python" -B "$script" "${@:3}"

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::Sender;
 
+use self::decoded_audio::DecodedAudioCache;
 use self::ice_dtls::QueuedDtlsDatagram;
 pub(crate) use self::leg_socket::LegSocket;
 use self::leg_socket::{send_report, unprotect_in_place};
-use self::rtp_relay::DecodedAudioCache;
 pub(crate) use self::socket_poller::{PollerWaker, SocketPoller};
 use crate::announcement_playback::AnnouncementPlayback;
 use crate::call_capture::{CaptureOutbox, CaptureTarget, CaptureWriter, LegCapture};
@@ -32,6 +32,7 @@ use crate::voicemail_recorder::RecordedAudioSender;
 use crate::webrtc::DtlsIdentity;
 
 mod audio_playback;
+mod decoded_audio;
 mod dtmf_masking;
 mod dtmf_relay;
 mod event_capture;

@@ -8,9 +8,10 @@
 //!
 //! An incoming packet passes through `event_loop` (socket), `media_leg` (source check in
 //! `rtp_latching`, parsing in `rtp`) and `event_loop/rtp_relay`. For a receiver
-//! with a single source, `outgoing_stream` rewrites the header and `g711` converts the payload;
-//! `packetizer` and `transcoding` handle other packet times and codecs. A receiver with several
-//! sources buffers each in `jitter_buffer` and sums them in `mixer`. Generated audio is driven by
+//! with a single source, `outgoing_stream` rewrites the header and `g711` converts the payload. All
+//! other audio first passes through `receiver`, which reorders, decodes and conceals it, and then
+//! through `event_loop/decoded_audio`. `packetizer` and `transcoding` handle other packet times and
+//! codecs, and `mixer` sums several sources. Generated audio is driven by
 //! `timer_wheel` and comes from `announcement_playback`, `prompt_store` or `mixer`. `rtcp_session`
 //! combines `reception_stats` and `rtcp` into quality reports. Only `event_loop`, `rtp_ports`,
 //! `media_plane` and the file loading in `prompt_store` do IO.
@@ -38,7 +39,6 @@ mod event_loop;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 pub mod g711;
-pub mod jitter_buffer;
 mod leg_table;
 pub mod machine_detection;
 mod media_config;
@@ -54,9 +54,11 @@ mod packet_scope;
 mod packetizer;
 mod prompt_loop;
 pub mod prompt_store;
+mod receiver;
 pub mod reception_stats;
 mod recording_pause;
 mod remote_party;
+mod resampling;
 pub mod rtcp;
 mod rtcp_session;
 pub mod rtp;

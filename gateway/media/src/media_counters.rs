@@ -54,8 +54,10 @@ counts! {
     /// Frames of music, announcements and mixes that were skipped because the media thread fell
     /// behind its schedule.
     FramesLate = "frames_late",
-    /// Packets that arrived too late to be relayed.
+    /// Packets that arrived too late to be relayed or decoded.
     PacketsLate = "packets_late",
+    /// Lost packets that the receiving stage has concealed or recovered.
+    PacketsConcealed = "packets_concealed",
     /// DTMF and comfort noise packets that were not relayed because the receiving call leg does not
     /// support them, and key presses that did not fit in its queue.
     UnsupportedDropped = "swallowed",
@@ -72,8 +74,8 @@ counts! {
     /// Announcement parts that were skipped because their prompt does not exist or was not
     /// synthesized in time.
     PromptsMissing = "prompts_missing",
-    /// RTP packets that reached a mixer's jitter buffer too late to be played. A packet counts once
-    /// for each call leg that should have heard it.
+    /// RTP packets that reached a jitter buffer after it had run empty. A packet counts once for each
+    /// call leg that hears it.
     MixLate = "mix_late",
     /// Packets that overflowed a jitter buffer, so that older audio was discarded.
     MixOverflows = "mix_cut",

@@ -12,6 +12,7 @@ use crate::media_interface::{Codec, MediaLegId, QualityReport, RtpEndpoint};
 use crate::mixer::{AudioOutputMode, LegMixer};
 use crate::outgoing_stream::OutgoingRtpStream;
 use crate::packetizer::Packetizer;
+use crate::receiver::AudioReceiver;
 use crate::recording_pause::LegPause;
 use crate::remote_party::{RemoteParty, RtpDestination};
 use crate::rtcp::COMPOUND_BYTES_MAX;
@@ -61,8 +62,10 @@ pub(crate) struct MediaLeg {
     pub(crate) rtcp: RtcpSession,
     /// Repacketizes and encodes audio that cannot be relayed unchanged.
     pub(crate) packetizer: Option<Box<Packetizer>>,
-    /// The decoders for the remote party's audio, one for each sample rate.
-    decoders: [Option<Box<LegDecoder>>; 2],
+    /// The receiving stage, which exists unless the remote party's audio is only relayed.
+    pub(crate) receiver: Option<Box<AudioReceiver>>,
+    /// The decoder for in-band DTMF. Tones are detected on arrival, so that a relay can remove them.
+    tone_decoder: Option<Box<LegDecoder>>,
     srtp: Option<Box<SrtpSession>>,
     /// The ICE and DTLS state, if the remote party is a browser.
     pub(crate) webrtc: Option<Box<WebrtcSession>>,
@@ -155,7 +158,8 @@ impl MediaLeg {
             outgoing: OutgoingRtpStream::new(seed),
             rtcp: RtcpSession::new(seed),
             packetizer: None,
-            decoders: [None, None],
+            receiver: None,
+            tone_decoder: None,
             srtp: None,
             webrtc: None,
             reported_connected: false,
@@ -247,7 +251,7 @@ impl MediaLeg {
     pub(crate) fn needs_frames(&self) -> bool {
         self.announcement.is_some()
             || self.dtmf_sender.is_some()
-            || self.last_comfort_noise.is_some()
+            || self.replaces_comfort_noise()
             || self.sources.mode == AudioOutputMode::Generated
             || (self.sources.mode == AudioOutputMode::Silence
                 && self.speech_tap.as_ref().is_some_and(|tap| tap.plays_waiting_tone()))
@@ -381,20 +385,31 @@ impl MediaLeg {
         }
     }
 
-    /// Decodes a payload from the remote party to linear PCM. Returns `None` if this build cannot
-    /// decode the codec (G.729 without the `g729` feature).
-    pub(crate) fn decode<'a>(
+    /// Decodes a payload for the detection of in-band DTMF. Returns `None` if this build cannot decode
+    /// the codec (G.729 without the `g729` feature).
+    pub(crate) fn decode_for_tones<'a>(
         &mut self,
         codec: Codec,
-        rate: SampleRate,
         payload: &[u8],
         out: &'a mut [i16; SAMPLES_MAX],
     ) -> Option<&'a [i16]> {
-        let decoder = &mut self.decoders[rate as usize];
+        let (decoder, rate) = (&mut self.tone_decoder, SampleRate::Narrow);
         if !decoder.as_ref().is_some_and(|decoder| decoder.matches(codec, rate)) {
             *decoder = LegDecoder::new(codec, rate).map(Box::new);
         }
         Some(decoder.as_mut()?.decode(payload, out))
+    }
+
+    /// Returns true if voicemail, speech recognition or a voice bot needs the remote party's audio.
+    pub(crate) fn consumes_own_audio(&self) -> bool {
+        self.recorder.is_some() || self.speech_tap.is_some() || self.sources.bot.is_some()
+    }
+
+    /// Tells the receiving stage that a packet has no audio for it.
+    pub(crate) fn skip_received(&mut self, now_ms: u64, header: RtpHeader) {
+        if let Some(receiver) = &mut self.receiver {
+            receiver.packets.push_other(now_ms, header);
+        }
     }
 
     /// Returns the milliseconds since the last RTP packet if an `RtpTimeout` event must be emitted
@@ -427,6 +442,33 @@ impl MediaLeg {
         let party =
             self.remote_party.as_ref().filter(|party| party.remote.direction.remote_receives())?;
         party.rtp_destination().filter(|_| self.may_send())
+    }
+
+    /// Returns the destination for another leg's audio. An announcement or a generated DTMF digit has
+    /// the outgoing stream to itself.
+    pub(crate) fn relay_destination(&self) -> Option<RtpDestination> {
+        self.rtp_destination().filter(|_| self.announcement.is_none() && self.dtmf_sender.is_none())
+    }
+
+    /// Returns true if another leg's packet must be transcoded or repacketized for this leg. Once a
+    /// source is repacketized, it stays so, because the packetizer may hold its samples.
+    pub(crate) fn needs_conversion(
+        &self,
+        target: &RtpDestination,
+        header: RtpHeader,
+        codec: Codec,
+        payload: &[u8],
+    ) -> bool {
+        self.packetizes(header) || !target.accepts_unchanged(codec, payload.len())
+    }
+
+    fn packetizes(&self, header: RtpHeader) -> bool {
+        self.packetizer.as_ref().is_some_and(|packetizer| packetizer.has_source(header.ssrc))
+    }
+
+    /// Returns true while the leg sends silence in place of its source's comfort noise.
+    pub(crate) const fn replaces_comfort_noise(&self) -> bool {
+        self.last_comfort_noise.is_some()
     }
 
     /// Returns where to send an RTP keep-alive, if one is due because the leg has sent nothing for
@@ -538,7 +580,7 @@ impl MediaLeg {
     /// Records that a packet from the source leg is not relayed to this leg, so that the outgoing
     /// sequence numbers have no gap. Repacketized audio has sequence numbers of its own.
     pub(crate) fn skip_relayed(&mut self, header: RtpHeader) {
-        if !self.packetizer.as_ref().is_some_and(|packetizer| packetizer.has_source(header.ssrc)) {
+        if !self.packetizes(header) {
             self.outgoing.skip(header);
         }
     }

@@ -6,10 +6,10 @@
 //! relayed, and is flushed before relaying resumes. The third party fades in and out.
 
 use crate::g711;
-use crate::jitter_buffer::{AudioFrame, JitterBuffer, JitterInsertResult};
 use crate::media_interface::{Codec, MediaLegId};
 use crate::outgoing_stream::FRAME_SAMPLES;
 use crate::prompt_loop::PromptLoop;
+use crate::receiver::{AudioFrame, JitterBuffer, JitterInsertResult};
 use crate::rtp::RtpHeader;
 use crate::voice_bot::BotMediaPort;
 
@@ -190,7 +190,7 @@ impl LegMixer {
         let leg_frames = self
             .source_legs
             .iter_mut()
-            .filter_map(|source_leg| source_leg.jitter.as_mut()?.next_frame());
+            .filter_map(|source_leg| source_leg.jitter.as_mut().map(JitterBuffer::next_frame));
         let prompt_frame = if is_audible {
             self.prompt_loop.frame(Codec::Pcma, clock).map(decode_a_law)
         } else {
@@ -220,7 +220,7 @@ pub(crate) fn distinct_other_legs(key: MediaLegId, legs: &[MediaLegId]) -> Vec<M
 
 /// Adds the next few milliseconds of a jitter buffer to `sum`, with a falling volume.
 fn add_fade_out(sum: &mut Option<Box<[i16; FADE_SAMPLES]>>, jitter: Option<JitterBuffer>) {
-    let Some(frame) = jitter.and_then(|mut jitter| jitter.next_frame()) else { return };
+    let Some(frame) = jitter.map(|mut jitter| jitter.next_frame()) else { return };
     let sum = sum.get_or_insert_with(|| Box::new([0; FADE_SAMPLES]));
     for (n, (total, sample)) in sum.iter_mut().zip(frame).enumerate() {
         *total = total.saturating_add(fade(sample, FADE_SAMPLES - n));
@@ -332,12 +332,12 @@ mod tests {
         let mut mixer = sources(2);
         let header =
             RtpHeader { marker: true, payload_type: 0, sequence: 0, timestamp: 0, ssrc: 1 };
-        mixer.insert(0, header, &(0..480).collect::<Vec<i16>>());
+        mixer.insert(0, header, &(0..560).collect::<Vec<i16>>());
         (0..2).for_each(|number| assert!(mixer.mix(number, true).is_some()));
         mixer.source_legs[1].is_open = false;
         mixer.select_mode();
         let heard = mixer.flush().concat();
-        assert_eq!((heard.len(), heard[0], heard[319]), (320, 80, 478));
+        assert_eq!((heard.len(), heard[0], heard[319]), (320, 160, 558));
         assert!(heard.windows(2).all(|pair| (1..=2).contains(&(pair[1] - pair[0]))));
     }
 

@@ -2,8 +2,9 @@
 //! party requested. All times are in 8 kHz samples. This module performs no I/O.
 
 use crate::media_interface::Codec;
+use crate::resampling::Upsampler;
 use crate::rtp::RtpHeader;
-use crate::transcoding::{LegEncoder, PAYLOAD_BYTES_MAX, SampleRate, Upsampler};
+use crate::transcoding::{LegEncoder, PAYLOAD_BYTES_MAX, SampleRate};
 
 /// The largest backward jump in input timestamps that counts as late audio and is dropped: one
 /// second, in 8 kHz samples. A larger jump means that the stream has restarted.
@@ -49,6 +50,8 @@ enum PacketizerMode {
     Linear {
         splitter: PacketSplitter<i16>,
         encoder: Box<LegEncoder>,
+        /// The rate of the encoder's input.
+        rate: SampleRate,
         upsampler: Upsampler,
         upsampled: Vec<i16>,
     },
@@ -89,12 +92,16 @@ impl Packetizer {
             PacketizerInput::Encoded(_) => {
                 PacketizerMode::Encoded(PacketSplitter::new(codec.octets_per_ms()?, packet_ms))
             }
-            PacketizerInput::Linear(..) => PacketizerMode::Linear {
-                splitter: PacketSplitter::new(SampleRate::of(codec)?.samples_per_ms(), packet_ms),
-                encoder: Box::new(LegEncoder::new(codec)?),
-                upsampler: Upsampler::default(),
-                upsampled: Vec::new(),
-            },
+            PacketizerInput::Linear(source, _) => {
+                let rate = LegEncoder::input_rate(codec, source)?;
+                PacketizerMode::Linear {
+                    splitter: PacketSplitter::new(rate.samples_per_ms(), packet_ms),
+                    encoder: Box::new(LegEncoder::new(codec, rate)?),
+                    rate,
+                    upsampler: Upsampler::default(),
+                    upsampled: Vec::new(),
+                }
+            }
         };
         Some(Packetizer {
             codec,
@@ -107,14 +114,24 @@ impl Packetizer {
 
     /// Returns whether this packetizer handles the given codec, packet time and kind of input.
     pub(crate) fn matches(&self, codec: Codec, packet_ms: u16, input: PacketizerInput<'_>) -> bool {
-        let mode_matches = matches!(
-            (&self.mode, input),
-            (PacketizerMode::Encoded(_), PacketizerInput::Encoded(_))
-                | (PacketizerMode::Linear { .. }, PacketizerInput::Linear(..))
-        );
+        let mode_matches = match (&self.mode, input) {
+            (PacketizerMode::Encoded(_), PacketizerInput::Encoded(_)) => true,
+            (PacketizerMode::Linear { rate, .. }, PacketizerInput::Linear(source, _)) => {
+                LegEncoder::input_rate(codec, source) == Some(*rate)
+            }
+            (PacketizerMode::Encoded(_), PacketizerInput::Linear(..))
+            | (PacketizerMode::Linear { .. }, PacketizerInput::Encoded(_)) => false,
+        };
         mode_matches
             && self.codec == codec
             && self.packet_ms == supported_packet_ms(codec, packet_ms)
+    }
+
+    /// Turns forward error correction on or off, if the codec has it.
+    pub(crate) fn set_fec(&mut self, is_on: bool) {
+        if let PacketizerMode::Linear { encoder, .. } = &mut self.mode {
+            encoder.set_fec(is_on);
+        }
     }
 
     /// Returns whether audio from this SSRC is being packetized.
@@ -154,12 +171,12 @@ impl Packetizer {
                 })
             }
             (
-                PacketizerMode::Linear { splitter, encoder, upsampler, upsampled },
-                PacketizerInput::Linear(rate, samples),
+                PacketizerMode::Linear { splitter, encoder, rate, upsampler, upsampled },
+                PacketizerInput::Linear(source, samples),
             ) => {
                 splitter.reset_if(source_changed);
                 upsampled.clear();
-                let samples = if SampleRate::of(self.codec) == Some(rate) {
+                let samples = if source == *rate {
                     samples
                 } else {
                     upsampler.upsample(samples, upsampled);

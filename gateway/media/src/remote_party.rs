@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::dtmf::{DtmfMethod, OFFERED_PAYLOAD_TYPE};
+use crate::dtmf::{DtmfMethod, InbandTone, OFFERED_PAYLOAD_TYPE};
 use crate::media_interface::{Codec, DtmfMode, EgressFilter, RtpEndpoint};
 use crate::rtp::RtpHeader;
 use crate::rtp_latching::RtpLatch;
@@ -55,6 +55,15 @@ pub(crate) struct RtpDestination {
 }
 
 impl RtpDestination {
+    /// Returns true if audio with this in-band tone is not sent. That is so if the key press is sent
+    /// in another way, because it would count twice.
+    pub(crate) fn removes(&self, tone: Option<InbandTone>) -> bool {
+        match (tone, self.dtmf_method) {
+            (None, _) | (_, None) | (Some(InbandTone::Original), Some(DtmfMethod::Tones)) => false,
+            (Some(_), Some(_)) => true,
+        }
+    }
+
     /// Returns whether the receiver takes 20 ms G.711 packets, which need no encoding or
     /// repacketization.
     pub(crate) fn is_g711_20ms(&self) -> bool {

@@ -19,6 +19,8 @@ const NTP_UNIX_OFFSET_SECONDS: u64 = 2_208_988_800;
 /// The longest plausible round-trip time. A longer measurement indicates a clock error and is
 /// ignored.
 const ROUND_TRIP_MS_MAX: u32 = 60_000;
+/// About 1 % in the units of a report block.
+const LOSSY_FRACTION_MIN: u8 = 3;
 
 /// The RTCP state of one leg.
 #[derive(Clone, Copy, Debug)]
@@ -50,6 +52,8 @@ struct RtpSentCounts {
 #[derive(Clone, Copy, Debug)]
 struct RemoteRtcpReport {
     lost: u32,
+    /// The share of lost packets in 1/256. It rises at once, and halves with each better report.
+    recent_loss: u8,
     jitter: u32,
     round_trip_ms: Option<u32>,
 }
@@ -185,11 +189,22 @@ impl RtcpSession {
             block.last_sender != 0 && round_trip > -66 && round_trip_ms <= ROUND_TRIP_MS_MAX;
         self.remote_report = Some(RemoteRtcpReport {
             lost: block.lost.max(0).unsigned_abs(),
+            recent_loss: block.fraction_lost.max(self.recent_loss() / 2),
             jitter: block.jitter,
             round_trip_ms: is_known
                 .then_some(round_trip_ms)
                 .or(self.remote_report.and_then(|before| before.round_trip_ms)),
         });
+    }
+
+    /// Returns true if the remote party reports so much loss that forward error correction is worth
+    /// its share of the bit rate.
+    pub(crate) fn is_outgoing_stream_lossy(&self) -> bool {
+        self.recent_loss() >= LOSSY_FRACTION_MIN
+    }
+
+    fn recent_loss(&self) -> u8 {
+        self.remote_report.map_or(0, |report| report.recent_loss)
     }
 
     /// Returns the loss, jitter and round-trip statistics of the leg. Jitter is converted to

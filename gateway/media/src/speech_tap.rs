@@ -1,6 +1,6 @@
 //! Copies a remote party's audio to a channel for speech recognition, also while an announcement
-//! plays. The tap restores the order of packets, fills gaps with silence, and never blocks. It also
-//! holds the position of the waiting tone, which therefore never outlasts the recognition.
+//! plays. The tap fills pauses with silence, and never blocks. It also holds
+//! the position of the waiting tone, which therefore never outlasts the recognition.
 
 use std::collections::VecDeque;
 
@@ -10,11 +10,9 @@ use crate::g711;
 use crate::media_interface::Codec;
 use crate::rtp::RtpHeader;
 use crate::voice_activity::mean_amplitude;
-use crate::voicemail_recorder::{LegAudioRecorder, REORDER_PACKETS_MAX};
+use crate::voicemail_recorder::LegAudioRecorder;
 use crate::waiting_tone;
 
-/// A missing packet counts as lost when more than this many later packets have arrived.
-const HELD_PACKETS_MAX: usize = 3;
 /// The longest time between sending a prompt's audio and receiving its echo.
 const ECHO_DELAY_MS_MAX: u64 = 600;
 
@@ -34,10 +32,6 @@ pub type TappedAudioSender = Sender<TappedAudio>;
 #[derive(Debug)]
 pub(crate) struct SpeechTap {
     recorder: LegAudioRecorder<TappedAudio>,
-    /// The SSRC and the sequence number of the next packet in order.
-    expected: Option<(u32, u16)>,
-    /// The packets that wait for an earlier one.
-    held: Vec<(RtpHeader, Vec<i16>)>,
     /// The time and the level of the announcement's recent frames.
     played: VecDeque<(u64, u32)>,
     /// The index of the waiting tone's next frame, while the tone plays.
@@ -47,8 +41,7 @@ pub(crate) struct SpeechTap {
 impl SpeechTap {
     pub(crate) fn new(to: TappedAudioSender) -> SpeechTap {
         let recorder = LegAudioRecorder::new(to);
-        let (held, played) = (Vec::new(), VecDeque::new());
-        SpeechTap { recorder, expected: None, held, played, waiting_tone_frame: None }
+        SpeechTap { recorder, played: VecDeque::new(), waiting_tone_frame: None }
     }
 
     /// Starts the waiting tone from its beginning, or stops it.
@@ -74,38 +67,12 @@ impl SpeechTap {
         self.played.push_back((now_ms, level));
     }
 
-    /// Adds a received packet. Returns false if the channel is closed.
+    /// Adds the next audio. Returns false if the channel is closed.
     pub(crate) fn push(&mut self, now_ms: u64, header: RtpHeader, samples: &[i16]) -> bool {
         self.forget_played(now_ms);
         let prompt_level = self.played.iter().map(|(_, level)| *level).max().unwrap_or(0);
-        self.held.push((header, samples.to_vec()));
-        while let Some((header, samples)) = self.take_next() {
-            let wrap = |samples| TappedAudio { samples, prompt_level };
-            if !self.recorder.record_packet_as(now_ms, header, &samples, wrap) {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Removes the earliest held packet, unless it is still worth waiting for an earlier one.
-    fn take_next(&mut self) -> Option<(RtpHeader, Vec<i16>)> {
-        let packets_ahead = |header: &RtpHeader| match self.expected {
-            Some((ssrc, next)) if ssrc == header.ssrc => header.sequence.wrapping_sub(next) as i16,
-            Some(_) | None => 0,
-        };
-        let distances = self.held.iter().map(|(header, _)| packets_ahead(header));
-        let (ahead, index) = distances.zip(0..).min()?;
-        if ahead > 0 && self.held.len() <= HELD_PACKETS_MAX {
-            return None;
-        }
-        let (header, samples) = self.held.remove(index);
-        // The recorder drops a late packet, and follows a sender that has restarted its numbering.
-        if !(-REORDER_PACKETS_MAX..0).contains(&ahead) {
-            self.held.retain(|(held, _)| held.ssrc == header.ssrc);
-            self.expected = Some((header.ssrc, header.sequence.wrapping_add(1)));
-        }
-        Some((header, samples))
+        let wrap = |samples| TappedAudio { samples, prompt_level };
+        self.recorder.record_packet_as(now_ms, header, samples, wrap)
     }
 
     fn forget_played(&mut self, now_ms: u64) {
@@ -122,27 +89,6 @@ mod tests {
     fn header(packet: u16) -> RtpHeader {
         let (sequence, timestamp) = (packet.wrapping_sub(3), u32::from(packet) * 160);
         RtpHeader { marker: false, payload_type: 0, sequence, timestamp, ssrc: 7 }
-    }
-
-    /// Delivers packets that are filled with their numbers, and returns the number in each frame.
-    fn tapped(packets: &[u16]) -> Vec<i16> {
-        let (to, mut audio) = tokio::sync::mpsc::channel(100);
-        let mut tap = SpeechTap::new(to);
-        for packet in packets {
-            assert!(tap.push(0, header(*packet), &[*packet as i16; 160]));
-        }
-        let pieces = std::iter::from_fn(|| audio.try_recv().ok());
-        pieces.flat_map(|piece| piece.samples).step_by(160).collect()
-    }
-
-    #[test]
-    fn packets_are_put_in_order_and_duplicates_are_dropped() {
-        assert_eq!(tapped(&[1, 3, 2, 2, 6, 5, 5, 4, 1, 7]), [1, 2, 3, 4, 5, 6, 7]);
-    }
-
-    #[test]
-    fn lost_packet_becomes_silence() {
-        assert_eq!(tapped(&[1, 3, 4, 5, 6, 2, 7]), [1, 0, 3, 4, 5, 6, 7]);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use opus_rs::{Application, OpusDecoder, OpusEncoder};
 
 use crate::g711;
 use crate::media_interface::Codec;
+use crate::resampling::Downsampler;
 
 /// The maximum number of samples in a decoded packet: 200 ms at 16 kHz.
 pub const SAMPLES_MAX: usize = 200 * 16;
@@ -20,6 +21,12 @@ const OPUS_BITS_PER_SECOND: i32 = 24_000;
 /// The Opus encoder's complexity on a scale to 10. Higher values cost twice the CPU time for a
 /// barely audible gain.
 const OPUS_COMPLEXITY: i32 = 1;
+/// The loss for which the Opus encoder sizes its forward error correction.
+const OPUS_FEC_LOSS_PERCENT: i32 = 10;
+/// Opus is always decoded at this rate, because the library's output at 8 kHz aliases.
+const OPUS_SAMPLES_PER_MS: usize = SampleRate::Wide.samples_per_ms();
+/// The longest Opus packet (RFC 6716 3.2).
+const OPUS_SAMPLES_MAX: usize = 120 * OPUS_SAMPLES_PER_MS;
 
 /// The sample rate of linear PCM audio.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,8 +69,36 @@ enum CodecDecoder {
     G722(Box<G722Decoder>),
     #[cfg(feature = "g729")]
     G729(Box<G729Decoder>),
-    /// The Opus decoder and the length of the last packet in samples.
-    Opus(Box<OpusDecoder>, usize),
+    Opus(Box<OpusStream>),
+}
+
+struct OpusStream {
+    decoder: OpusDecoder,
+    /// The length of the last packet.
+    last_samples: usize,
+    /// `None` if the output is wideband.
+    downsampler: Option<Downsampler>,
+}
+
+impl OpusStream {
+    /// Runs the decoder for at most `samples` samples, and writes its audio at the output's rate.
+    fn run(
+        &mut self,
+        samples: usize,
+        out: &mut [i16; SAMPLES_MAX],
+        decode: impl FnOnce(&mut OpusDecoder, &mut [f32]) -> Option<usize>,
+    ) -> usize {
+        let mut audio = [0.0; OPUS_SAMPLES_MAX];
+        let Some(audio) = audio.get_mut(..samples) else { return 0 };
+        let length = decode(&mut self.decoder, audio).unwrap_or(0).min(samples);
+        self.last_samples = if length > 0 { length } else { self.last_samples };
+
+        for (sample, pcm) in out.iter_mut().zip(&audio[..length]) {
+            // The cast from float to integer saturates.
+            *sample = (pcm * 32_768.0) as i16;
+        }
+        self.downsampler.as_mut().map_or(length, |it| it.downsample(&mut out[..length]))
+    }
 }
 
 impl std::fmt::Debug for LegDecoder {
@@ -83,10 +118,11 @@ impl LegDecoder {
                 false,
                 rate == SampleRate::Narrow,
             ))),
-            Codec::Opus => {
-                let decoder = OpusDecoder::new(rate.samples_per_ms() as i32 * 1_000, 1).ok()?;
-                CodecDecoder::Opus(Box::new(decoder), 20 * rate.samples_per_ms())
-            }
+            Codec::Opus => CodecDecoder::Opus(Box::new(OpusStream {
+                decoder: OpusDecoder::new(OPUS_SAMPLES_PER_MS as i32 * 1_000, 1).ok()?,
+                last_samples: 20 * OPUS_SAMPLES_PER_MS,
+                downsampler: (rate == SampleRate::Narrow).then(Downsampler::default),
+            })),
             #[cfg(feature = "g729")]
             Codec::G729 => CodecDecoder::G729(Box::new(G729Decoder::new())),
             #[cfg(not(feature = "g729"))]
@@ -113,26 +149,29 @@ impl LegDecoder {
             CodecDecoder::G722(decoder) => decoder.decode_into(payload, out).unwrap_or(0),
             #[cfg(feature = "g729")]
             CodecDecoder::G729(decoder) => decoder.decode_into(payload, out).unwrap_or(0),
-            CodecDecoder::Opus(decoder, last) => {
-                // Decode into a buffer that fits the longest Opus packet, 120 ms (RFC 6716 3.2).
-                //
+            CodecDecoder::Opus(stream) => {
                 // A payload of under two bytes means silence, and the decoder needs to be told its
                 // duration. Use the duration of the previous packet.
-                let mut audio = [0.0; 120 * 16];
                 let longest =
-                    if payload.len() < 2 { *last } else { 120 * self.rate.samples_per_ms() };
-                let length = decoder
-                    .decode(payload, longest, &mut audio[..longest])
-                    .unwrap_or(0)
-                    .min(longest);
-                *last = if length > 0 { length } else { *last };
-                for (sample, pcm) in out.iter_mut().zip(&audio[..length]) {
-                    // The cast from float to integer saturates.
-                    *sample = (pcm * 32_768.0) as i16;
-                }
-                length
+                    if payload.len() < 2 { stream.last_samples } else { OPUS_SAMPLES_MAX };
+                stream.run(longest, out, |opus, audio| opus.decode(payload, longest, audio).ok())
             }
         };
+        &out[..samples]
+    }
+
+    /// Rebuilds a lost Opus packet from the forward error correction in the next one. If that has
+    /// none, or is empty, the loss is concealed. Other codecs yield no samples.
+    pub(crate) fn recover_opus<'a>(
+        &mut self,
+        lost_ms: usize,
+        next_payload: &[u8],
+        out: &'a mut [i16; SAMPLES_MAX],
+    ) -> &'a [i16] {
+        let CodecDecoder::Opus(stream) = &mut self.decoder else { return &[] };
+        let lost = lost_ms * OPUS_SAMPLES_PER_MS;
+        let samples =
+            stream.run(lost, out, |opus, audio| opus.decode_fec(next_payload, lost, audio).ok());
         &out[..samples]
     }
 }
@@ -158,8 +197,15 @@ impl std::fmt::Debug for LegEncoder {
 }
 
 impl LegEncoder {
-    /// Creates an encoder for a codec. Returns `None` for G.729 without the `g729` feature.
-    pub(crate) fn new(codec: Codec) -> Option<LegEncoder> {
+    /// Returns the rate at which a codec encodes audio that has the rate `source`. Opus sounds better
+    /// and costs less if narrowband audio is not upsampled.
+    pub(crate) const fn input_rate(codec: Codec, source: SampleRate) -> Option<SampleRate> {
+        if matches!(codec, Codec::Opus) { Some(source) } else { SampleRate::of(codec) }
+    }
+
+    /// Creates an encoder for audio at one of the codec's input rates. Returns `None` for G.729
+    /// without the `g729` feature.
+    pub(crate) fn new(codec: Codec, rate: SampleRate) -> Option<LegEncoder> {
         let encoder = match codec {
             Codec::Pcmu | Codec::Pcma => CodecEncoder::G711,
             Codec::G722 => CodecEncoder::G722(Box::new(G722Encoder::with_options(
@@ -168,7 +214,8 @@ impl LegEncoder {
                 false,
             ))),
             Codec::Opus => {
-                let mut encoder = OpusEncoder::new(16_000, 1, Application::Voip).ok()?;
+                let hz = rate.samples_per_ms() as i32 * 1_000;
+                let mut encoder = OpusEncoder::new(hz, 1, Application::Voip).ok()?;
                 encoder.bitrate_bps = OPUS_BITS_PER_SECOND;
                 encoder.complexity = OPUS_COMPLEXITY;
                 CodecEncoder::Opus(Box::new(encoder))
@@ -181,7 +228,15 @@ impl LegEncoder {
         Some(LegEncoder { codec, encoder })
     }
 
-    /// Encodes one packet of samples, which must be at the codec's sample rate.
+    /// Turns forward error correction on or off, if the codec has it.
+    pub(crate) fn set_fec(&mut self, is_on: bool) {
+        if let CodecEncoder::Opus(encoder) = &mut self.encoder {
+            encoder.use_inband_fec = is_on;
+            encoder.packet_loss_perc = if is_on { OPUS_FEC_LOSS_PERCENT } else { 0 };
+        }
+    }
+
+    /// Encodes one packet of samples.
     pub(crate) fn encode<'a>(
         &mut self,
         samples: &[i16],
@@ -203,36 +258,6 @@ impl LegEncoder {
             }
         };
         &out[..octets.min(PAYLOAD_BYTES_MAX)]
-    }
-}
-
-/// Upsamples audio from 8 kHz to 16 kHz by band-limited (3.4 kHz) interpolation.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Upsampler {
-    /// The last 16 input samples, oldest first, which feed the interpolation filter.
-    history: [i32; 16],
-}
-
-/// The coefficients of the windowed sinc filter that upsamples audio, scaled by 32,768. The filter
-/// is symmetric, so only one half is stored, starting at the centre.
-const INTERPOLATION_TAPS: [i32; 8] = [20_704, -6_432, 3_342, -1_908, 1_081, -574, 269, -98];
-
-impl Upsampler {
-    /// Appends the upsampled audio, which has twice as many samples, to `out`.
-    pub fn upsample(&mut self, samples: &[i16], out: &mut Vec<i16>) {
-        for sample in samples {
-            self.history.copy_within(1.., 0);
-            self.history[15] = i32::from(*sample);
-            let (before, after) = self.history.split_at(8);
-            let pairs = before.iter().rev().zip(after);
-            // With full-scale audio, each product fits into 32 bits, but their sum may not.
-            let interpolated: i64 = pairs
-                .zip(INTERPOLATION_TAPS)
-                .map(|((left, right), weight)| i64::from((left + right) * weight))
-                .sum();
-            let clamp = |value: i64| value.clamp(i16::MIN.into(), i16::MAX.into()) as i16;
-            out.extend([clamp(before[7].into()), clamp(interpolated >> 15)]);
-        }
     }
 }
 
@@ -271,7 +296,7 @@ mod tests {
         for codec in [Codec::Pcmu, Codec::Pcma, Codec::G722, Codec::Opus, Codec::G729] {
             let Some(native_rate) = SampleRate::of(codec) else {
                 assert!(
-                    LegEncoder::new(codec).is_none()
+                    LegEncoder::new(codec, SampleRate::Narrow).is_none()
                         && LegDecoder::new(codec, SampleRate::Narrow).is_none()
                 );
                 continue;
@@ -279,7 +304,7 @@ mod tests {
             for packet_ms in [10, 20, 40, 60] {
                 for rate in [SampleRate::Narrow, native_rate] {
                     let (mut leg_encoder, mut leg_decoder) = (
-                        LegEncoder::new(codec).expect("the codec should be supported"),
+                        LegEncoder::new(codec, native_rate).expect("the codec should be supported"),
                         LegDecoder::new(codec, rate).expect("the codec should be supported"),
                     );
                     let (mut payload, mut samples, mut pcm) =
@@ -317,7 +342,7 @@ mod tests {
     #[test]
     fn empty_opus_packet_is_silence_of_the_previous_length() {
         let (mut leg_encoder, mut payload) = (
-            LegEncoder::new(Codec::Opus).expect("the codec should be supported"),
+            LegEncoder::new(Codec::Opus, SampleRate::Wide).expect("the codec should be supported"),
             [0; PAYLOAD_BYTES_MAX],
         );
         let (mut leg_decoder, mut samples) = (
@@ -338,28 +363,17 @@ mod tests {
     }
 
     #[test]
-    fn upsampling_preserves_the_tones() {
-        let (mut upsampler, mut wide) = (Upsampler::default(), Vec::new());
-        two_tones(SampleRate::Narrow)
-            .chunks(160)
-            .for_each(|frame| upsampler.upsample(frame, &mut wide));
-        assert_eq!(wide.len(), 16_000);
-        assert!(are_expected_levels(levels(&wide, SampleRate::Wide)));
-        // Check that upsampling added no image of the 1,700 Hz tone at 6,300 Hz. The frequency is
-        // halved here because `amplitude` assumes 8 kHz audio and this audio is 16 kHz.
-        assert!(tone_detection::amplitude(&wide[8_000..], 6_300.0 / 2.0) < 25.0);
-    }
-
-    #[test]
-    fn upsampling_clips_the_loudest_possible_audio() {
-        // The filter's output is largest if each sample has the sign of its coefficient.
-        for (peak, opposite) in [(i16::MAX, i16::MIN), (i16::MIN, i16::MAX)] {
-            let after = INTERPOLATION_TAPS.map(|weight| if weight > 0 { peak } else { opposite });
-            let samples: Vec<i16> = after.into_iter().rev().chain(after).collect();
-            let mut wide = Vec::new();
-            Upsampler::default().upsample(&samples, &mut wide);
-            assert_eq!(wide.last(), Some(&peak));
+    fn opus_above_the_telephone_band_does_not_alias() {
+        let mut encoder = LegEncoder::new(Codec::Opus, SampleRate::Wide).expect("it is supported");
+        let mut decoder =
+            LegDecoder::new(Codec::Opus, SampleRate::Narrow).expect("it is supported");
+        let sample = |n: i32| (8_000.0 * (TAU * 5_500.0 * f64::from(n) / 16_000.0).sin()) as i16;
+        let mut heard = Vec::new();
+        for frame in (0..16_000).map(sample).collect::<Vec<_>>().chunks(320) {
+            heard
+                .extend_from_slice(decoder.decode(encoder.encode(frame, &mut [0; _]), &mut [0; _]));
         }
+        assert!(tone_detection::amplitude(&heard[4_000..], 2_500.0) < 80.0);
     }
 
     #[test]
@@ -367,7 +381,7 @@ mod tests {
         let mut rng = fastrand::Rng::with_seed(4);
         let mut samples = [0; SAMPLES_MAX];
         let (mut leg_encoder, mut chunk) = (
-            LegEncoder::new(Codec::Opus).expect("the codec should be supported"),
+            LegEncoder::new(Codec::Opus, SampleRate::Wide).expect("the codec should be supported"),
             [0; PAYLOAD_BYTES_MAX],
         );
         let frames = two_tones(SampleRate::Wide);
@@ -387,6 +401,9 @@ mod tests {
                     let position = rng.usize(..=payload.len());
                     payload.get_mut(position).into_iter().for_each(|octet| *octet = rng.u8(..));
                     payload.truncate(rng.usize(..=payload.len()).max(position));
+                    if rng.u8(..4) == 0 {
+                        leg_decoder.recover_opus(rng.usize(1..=200), &payload, &mut samples);
+                    }
                     leg_decoder.decode(&payload, &mut samples);
                 }
             }

@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 use crate::g711;
-use crate::jitter_buffer::{AudioFrame, JitterBuffer, JitterInsertResult};
 use crate::media_interface::Codec;
 use crate::outgoing_stream::FRAME_SAMPLES;
+use crate::receiver::{AudioFrame, JitterBuffer, JitterInsertResult};
 use crate::rtp::RtpHeader;
 
 /// The maximum number of 20 ms audio frames (five seconds) that wait for the voice bot to read
@@ -104,7 +104,7 @@ impl BotMediaPort {
         self.last_output = self.next_output_frame();
         let decode = |octets: [u8; FRAME]| octets.map(|octet| g711::decode(Codec::Pcmu, octet));
         let bot_audio = self.last_output.map_or([0; FRAME], decode);
-        let input = self.jitter.next_frame().unwrap_or([0; FRAME]);
+        let input = self.jitter.next_frame();
         let audio = input.map(|sample| g711::encode(Codec::Pcmu, sample));
         // If the voice bot reads too slowly and its queue is full, this frame is dropped. The bot
         // can detect the gap from the frame numbers.

@@ -9,10 +9,6 @@ use crate::rtp::RtpHeader;
 
 /// The maximum number of silent samples inserted for one gap in the incoming audio.
 const GAP_SAMPLES_MAX: usize = 5_000 * SAMPLES_PER_MS as usize;
-/// How far behind, in packets and in time, a packet may be to count as reordered (RFC 3550,
-/// appendix A.1). Anything further behind means that the sender has restarted its numbering.
-pub(crate) const REORDER_PACKETS_MAX: i16 = 100;
-const REORDER_SAMPLES_MAX: i32 = 2_000 * SAMPLES_PER_MS as i32;
 /// By how many milliseconds a gap in the timestamps may exceed the gap in the arrival times.
 const JITTER_MS_MAX: u64 = 500;
 
@@ -37,25 +33,20 @@ struct RecordedPacket {
 }
 
 impl RecordedPacket {
-    /// Returns the number of samples that are missing between this packet and the next, or `None`
-    /// if the next packet is late or a duplicate.
+    /// Returns the number of samples that are missing between this packet and the next.
     ///
     /// Timestamps alone cannot tell, because they jump when a PBX switches the source of a stream.
     /// A gap is therefore believed only if lost packets or a pause in the arrivals explain it.
-    fn gap_before(self, next: RtpHeader, now_ms: u64) -> Option<usize> {
+    fn gap_before(self, next: RtpHeader, now_ms: u64) -> usize {
         if next.ssrc != self.header.ssrc {
-            return Some(0);
+            return 0;
         }
         let packets = next.sequence.wrapping_sub(self.header.sequence) as i16;
         let expected = self.header.timestamp.wrapping_add(self.samples as u32);
         let gap = next.timestamp.wrapping_sub(expected) as i32;
-        if (-REORDER_PACKETS_MAX..=0).contains(&packets) && (-REORDER_SAMPLES_MAX..0).contains(&gap)
-        {
-            return None;
-        }
         let lost = usize::try_from(packets).unwrap_or(0) * self.samples;
         let paused = (now_ms.saturating_sub(self.arrival_ms) + JITTER_MS_MAX) * SAMPLES_PER_MS;
-        Some(usize::try_from(gap).ok().filter(|gap| *gap <= lost.max(paused as usize)).unwrap_or(0))
+        usize::try_from(gap).ok().filter(|gap| *gap <= lost.max(paused as usize)).unwrap_or(0)
     }
 }
 
@@ -87,10 +78,7 @@ impl<T> LegAudioRecorder<T> {
         wrap: impl FnOnce(Vec<i16>) -> T,
     ) -> bool {
         let whole_ms = |samples: usize| samples - samples % SAMPLES_PER_MS as usize;
-        let Some(missing) = self.last.map_or(Some(0), |last| last.gap_before(header, now_ms))
-        else {
-            return true; // Drop this late packet, because later audio has already been recorded.
-        };
+        let missing = self.last.map_or(0, |last| last.gap_before(header, now_ms));
         self.last =
             Some(RecordedPacket { header, samples: whole_ms(samples.len()), arrival_ms: now_ms });
         let silence_samples = (whole_ms(missing) + self.dropped_samples).min(GAP_SAMPLES_MAX);
@@ -120,10 +108,8 @@ mod tests {
         let mut recorder = LegAudioRecorder::new(to);
         let audio = [5; 160];
         assert!(recorder.record_packet(0, header(0), &audio));
-        // Deliver two packets out of order. The late one (timestamp 160) is dropped, and silence is
-        // recorded in its place.
+        // Silence is recorded in place of the packet with the timestamp 160.
         assert!(recorder.record_packet(0, header(320), &audio));
-        assert!(recorder.record_packet(0, header(160), &audio));
         // The recording channel already holds its two chunks, so this packet is dropped and later
         // replaced by silence.
         assert!(recorder.record_packet(0, header(480), &audio));

@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 use std::f64::consts::TAU;
 
 use super::{COLUMN_HZ, Digit, EventPayload, KeyPress, ROW_HZ};
-use crate::jitter_buffer::AudioFrame;
 use crate::outgoing_stream::FRAME_SAMPLES;
+use crate::receiver::AudioFrame;
 
 /// The number of key presses that can wait to be sent.
 const QUEUE_MAX: usize = 32;

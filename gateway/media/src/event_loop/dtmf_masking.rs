@@ -45,7 +45,7 @@ impl MediaEventLoop {
                     let audio = ReceivedPacket::Audio { header, codec: *codec, payload };
                     self.distribute(now_ms, index, audio);
                 }
-                None => self.skip_masked(index, header),
+                None => self.skip_masked(now_ms, index, header),
             }
         }
     }
@@ -54,8 +54,14 @@ impl MediaEventLoop {
         self.leg_table.get_mut(index)?.leg.pause.masker()
     }
 
-    /// Keeps the relayed sequence numbers contiguous, so that phones do not count a loss.
-    fn skip_masked(&mut self, index: u32, header: RtpHeader) {
+    /// Keeps the relayed sequence numbers contiguous, so that phones do not count a loss. The receiving
+    /// stage must not take the packet for lost either, or it would try to recover its audio.
+    fn skip_masked(&mut self, now_ms: u64, index: u32, header: RtpHeader) {
+        if let Some(open_leg) = self.leg_table.get_mut(index) {
+            open_leg.leg.skip_received(now_ms, header);
+        }
+        self.deliver_ordered_audio(now_ms, index);
+
         let mut number = 0;
         while let Some(subscriber) = self.leg_table.subscriber(index, number) {
             number += 1;

@@ -16,7 +16,7 @@ use crate::outgoing_stream::FRAME_SAMPLES;
 use crate::recording_pause::PauseEffect;
 use crate::remote_party::RtpDestination;
 use crate::rtp::{HEADER_BYTES, RtpHeader};
-use crate::transcoding::SampleRate;
+use crate::transcoding::SAMPLES_MAX;
 
 impl MediaEventLoop {
     /// Searches a packet from the leg at table index `index` for key presses. Returns the in-band
@@ -34,8 +34,8 @@ impl MediaEventLoop {
                 (leg.dtmf_receiver().receive_events(now_ms, header, &payload), None)
             }
             ReceivedPacket::Audio { header, codec, payload } if leg.detects_tones() => {
-                let samples =
-                    self.decoded.get_or_decode(SampleRate::Narrow, leg, codec, payload)?;
+                let mut buffer = [0; SAMPLES_MAX];
+                let samples = leg.decode_for_tones(codec, payload, &mut buffer)?;
                 leg.dtmf_receiver().receive_audio(now_ms, header, samples)
             }
             _ => return None,

@@ -8,6 +8,7 @@ use super::audio_playback::send_keep_alive;
 use super::leg_socket::send_report;
 use crate::media_counters::MediaCounter;
 use crate::media_interface::MediaEvent;
+use crate::packet_scope::PacketScope;
 use crate::rtcp_session::MediaClockReading;
 
 /// The interval at which all legs are checked for RTP timeouts, due RTCP reports and due
@@ -39,6 +40,7 @@ impl MediaEventLoop {
         let mut has_recorded_legs = false;
         for index in 0..self.leg_table.slots.len() as u32 {
             self.capture_missing_rtp(now_ms, index);
+            self.deliver_overdue_audio(now_ms, index);
             let Some(open_leg) = self.leg_table.get_mut(index) else { continue };
             has_recorded_legs |= open_leg.leg.capture.is_some();
             if open_leg.leg.webrtc.is_some() {
@@ -61,6 +63,15 @@ impl MediaEventLoop {
         }
         self.capture.hand_over(now_ms, has_recorded_legs);
         self.context.counters.transcoded_legs.store(self.leg_table.transcoded_legs(), Relaxed);
+    }
+
+    /// Ends the wait for a missing packet if no further packet has ended it.
+    fn deliver_overdue_audio(&mut self, now_ms: u64, index: u32) {
+        if let Some(open_leg) = self.leg_table.get_mut(index).filter(|it| it.leg.receiver.is_some())
+        {
+            let _scope = PacketScope::enter(open_leg.leg.key, &[]);
+            self.deliver_ordered_audio(now_ms, index);
+        }
     }
 
     /// Returns the current time on both the thread's clock and the Unix clock.

@@ -32,6 +32,7 @@ pub(super) fn packetize_and_send(
     else {
         return counters.add(MediaCounter::NotTranscoded, 1);
     };
+    packetizer.set_fec(open_leg.leg.rtcp.is_outgoing_stream_lossy());
     let at = received.map_or(clock as u32, |received| received.timestamp);
     let in_time = packetizer.push(received, at, input, |output| {
         let header = match received {

@@ -11,6 +11,7 @@ mod cross_call_audio;
 mod dtmf_translation;
 mod incoming_rtp;
 mod music_on_hold;
+mod poor_networks;
 mod rtcp_reports;
 mod silence_suppression;
 mod srtp;

@@ -57,6 +57,12 @@ pub(super) fn write_attributes(out: &mut Vec<u8>, codec: Codec, payload: u8) {
         // Annex B silence suppression is on by default (RFC 4856 2.1.9), but is not supported here.
         Codec::G729 => b" G729/8000\r\na=fmtp:18 annexb=no\r\n",
     });
+    // A sender adds forward error correction only if the receiver asks for it (RFC 7587 6.1).
+    if codec == Codec::Opus {
+        out.extend_from_slice(b"a=fmtp:");
+        number(out, u64::from(payload));
+        out.extend_from_slice(b" useinbandfec=1\r\n");
+    }
 }
 
 /// Writes the SDP attributes for DTMF telephone events (RFC 4733).

@@ -64,6 +64,7 @@ fn offer_lists_codecs_in_preference_order() {
     assert_eq!(line(&invite, "m="), "m=audio 20000 RTP/AVP 111 9 8 0 18 101");
     for expected in [
         "a=rtpmap:111 opus/48000/2",
+        "a=fmtp:111 useinbandfec=1",
         "a=rtpmap:9 G722/8000",
         "a=rtpmap:18 G729/8000",
         "a=fmtp:18 annexb=no",
