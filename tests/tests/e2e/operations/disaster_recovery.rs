@@ -210,7 +210,12 @@ impl Site {
         fs::remove_file(site.join("recording-master.key"))?;
         fs::create_dir(site.join("recordings"))?;
         let empty = "DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION cordboard";
-        self.database.psql("postgres", empty).map(drop).map_err(anyhow::Error::msg)
+        self.database.psql("postgres", empty).map_err(anyhow::Error::msg)?;
+
+        // A rehearsal refuses the very server on which the real cluster has stored its calls.
+        self.database.stop();
+        self.database.start();
+        Ok(())
     }
 
     /// Writes the files that the operator gets from the carrier and from the company's own records.
