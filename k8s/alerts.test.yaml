@@ -47,6 +47,10 @@ tests:
       - { series: 'cordboard_gateway_sound_loss_ratio_bucket{way="received",le="0.1",instance="g"}', values: '0+61x60' }
       - { series: 'cordboard_gateway_sound_loss_ratio_bucket{way="received",le="+Inf",instance="g"}', values: '0+61x60' }
       - { series: 'cordboard_gateway_sound_loss_ratio_count{way="received",instance="g"}', values: '0+61x60' }
+      - { series: 'cordboard_gateway_answered_legs_total{trunk="carrier",instance="g"}', values: '0+100x60' }
+      - { series: 'cordboard_gateway_poor_audio_legs_total{trunk="carrier",instance="g"}', values: '0+10x60' }
+      - { series: 'cordboard_gateway_answered_legs_total{instance="g"}', values: '0+100x60' }
+      - { series: 'cordboard_gateway_dropped_legs_total{instance="g"}', values: '0+2x60' }
       - { series: 'cordboard_gateway_media_ports_missing_total{instance="g"}', values: '0+0x60' }
       - { series: 'cordboard_node_limit_reached_total{limit="mailbox",instance="a"}', values: '3+0x60' }
       - { series: 'cordboard_node_limit_reached_total{limit="disk",instance="a"}', values: '0+1x60' }
@@ -79,6 +83,8 @@ tests:
       - { alertname: CordboardSetupSlow, eval_time: 45m }
       - { alertname: CordboardCarrierDown, eval_time: 45m }
       - { alertname: CordboardSoundBad, eval_time: 45m }
+      - { alertname: CordboardPoorAudio, eval_time: 45m }
+      - { alertname: CordboardCallsDropped, eval_time: 45m }
       - { alertname: CordboardPortsMissing, eval_time: 45m }
       - { alertname: CordboardCallsOutRefused, eval_time: 45m }
       - { alertname: CordboardLimitReached, eval_time: 45m }
@@ -125,6 +131,10 @@ tests:
       - { series: 'cordboard_gateway_sound_loss_ratio_bucket{way="received",le="0.1",instance="g"}', values: '0+61x60' }
       - { series: 'cordboard_gateway_sound_loss_ratio_bucket{way="received",le="+Inf",instance="g"}', values: '0+61x60' }
       - { series: 'cordboard_gateway_sound_loss_ratio_count{way="received",instance="g"}', values: '0+61x60' }
+      - { series: 'cordboard_gateway_answered_legs_total{trunk="carrier",instance="g"}', values: '0+100x60' }
+      - { series: 'cordboard_gateway_poor_audio_legs_total{trunk="carrier",instance="g"}', values: '0+50x60' }
+      - { series: 'cordboard_gateway_answered_legs_total{instance="g"}', values: '0+100x60' }
+      - { series: 'cordboard_gateway_dropped_legs_total{instance="g"}', values: '0+10x60' }
       - { series: 'cordboard_gateway_media_ports_missing_total{instance="g"}', values: '0+1x60' }
       - { series: 'cordboard_node_limit_reached_total{limit="mailbox",instance="a"}', values: '0+1x60' }
       - { series: 'cordboard_node_limit_reached_total{limit="disk",instance="a"}', values: '0+1x60' }
@@ -226,6 +236,14 @@ tests:
         eval_time: 55m
         exp_alerts:
           - { exp_labels: { severity: warning, way: received }, exp_annotations: { summary: "RTP packet loss is high: 5% of call legs lose at least 9.462% of received audio", runbook_url: "docs/alerts.md#cordboardsoundbad" } }
+      - alertname: CordboardPoorAudio
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { severity: warning, trunk: carrier }, exp_annotations: { summary: "50% of the call legs of trunk carrier have poor audio", runbook_url: "docs/alerts.md#cordboardpooraudio" } }
+      - alertname: CordboardCallsDropped
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "10% of the call legs of agents' phones are dropped", runbook_url: "docs/alerts.md#cordboardcallsdropped" } }
       - alertname: CordboardPortsMissing
         eval_time: 55m
         exp_alerts:

@@ -215,6 +215,9 @@ fn message_config() -> prost_build::Config {
         // The records of conversations must not make those of calls larger.
         .boxed(".cordboard.v1.Record.kind.conversation_event")
         .boxed(".cordboard.v1.Record.kind.conversation_contact")
+        // The details of a leg must not make every command and record larger.
+        .boxed(".cordboard.v1.EndLeg.report")
+        .boxed(".cordboard.v1.SoundRecord.leg")
         // Few leg orders turn a call away.
         .boxed(".cordboard.v1.Order.refusal")
         // These messages have a hand-written `Debug` that hides their secrets.

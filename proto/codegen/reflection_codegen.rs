@@ -13,11 +13,12 @@ use prost_reflect::{
 /// enum that they contain.
 const ROOTS: [&str; 3] = ["cordboard.v1.Document", "cordboard.v1.Counts", "cordboard.v1.Command"];
 /// The enums outside those messages whose values get names too.
-const NAMED_ENUMS: [&str; 8] = [
+const NAMED_ENUMS: [&str; 9] = [
     "cordboard.v1.AlertEvent",
     "cordboard.v1.CallDirection",
     "cordboard.v1.CallEventKind",
     "cordboard.v1.ConversationState",
+    "cordboard.v1.LegRole",
     "cordboard.v1.RecordingChannel",
     "cordboard.v1.RecordingGapCause",
     "cordboard.v1.RecordingSpanKind",

@@ -43,6 +43,9 @@ impl ListeningSockets {
         };
         let tls = SipTls::load(config)?;
         let streams = bind_stream_listeners(config, tcp).await?;
+        for socket in streams.iter().map(|it| (&it.socket).into()).chain([(&udp).into()]) {
+            config.sip_dscp.mark(&socket).context("cannot set --sip-dscp")?;
+        }
         Ok(Self { udp, streams, tls, grpc, http })
     }
 

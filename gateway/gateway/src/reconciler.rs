@@ -22,6 +22,7 @@ mod emergency_calls;
 mod failover;
 mod hand_backs;
 mod inbound_sip_message;
+mod leg_audio;
 mod leg_end_reports;
 mod leg_trunks;
 mod machine_detection_control;
@@ -32,6 +33,7 @@ mod recorded_legs;
 mod recording_code_entry;
 mod recording_controls;
 mod sip_events;
+mod sip_ladder;
 mod speech_recognition_control;
 mod stray_requests;
 mod voice_bot_control;
@@ -324,6 +326,13 @@ impl LegReconciler {
             WorkerThreadRoute::Unroutable => None,
         };
         self.inbound = Some(InboundSipMessage::new(flow, head));
+        self.now_ms = now_ms;
+        if let Some(key) = self.note_sip_message(false, head.bytes)
+            && head.start.status().is_some_and(|status| status < 200)
+        {
+            self.on_provisional_response(key, head);
+        }
+
         let known = SipAccessLookup {
             view: Arc::clone(&self.view),
             phones: Arc::clone(&self.config.phones),
@@ -410,6 +419,9 @@ impl LegReconciler {
     pub(crate) fn on_media_event(&mut self, now_ms: u64, event: MediaEvent) {
         match event {
             MediaEvent::QualityReport { key, quality } => self.on_media_quality(key, quality),
+            MediaEvent::Impaired { key, quality } => self.on_impaired_audio(key, &quality),
+            MediaEvent::EarlyMedia { key, is_arriving } => self.on_early_rtp(key, is_arriving),
+            MediaEvent::MediaTimeout { key } => self.on_media_timeout(now_ms, key),
             MediaEvent::AnnouncementFinished { key, number } => {
                 self.start_silence_timer(key);
                 self.on_announcement_ended(key, number);
@@ -528,6 +540,9 @@ impl LegReconciler {
         let keys: Vec<_> =
             self.legs.iter().filter(|(_, leg)| leg.is_active()).map(|(key, _)| *key).collect();
         for key in keys {
+            if let Some(leg) = self.legs.get_mut(&key) {
+                leg.details.get_or_insert_default().drop_cause = v1::DropCause::GatewayFailed;
+            }
             self.end_leg(now_ms, key, v1::EndCause::Failed, 503, "Gateway stops");
         }
         self.process_effects(now_ms);
@@ -658,10 +673,11 @@ impl LegReconciler {
             return;
         }
 
-        // The Q.850 cause counts only if it comes from the response that ended the leg.
+        // The Q.850 cause counts only if it comes from the message that ended the leg.
         let not_dialled = self.campaign_legs.is_not_dialled(key);
-        let response = self.inbound.as_ref().filter(|inbound| inbound.status == Some(status));
-        let q850_cause = response.and_then(|response| response.q850_cause);
+        let is_request = matches!(cause, v1::EndCause::Hangup | v1::EndCause::Cancelled);
+        let message = self.inbound.as_ref().filter(|it| is_request || it.status == Some(status));
+        let q850_cause = message.and_then(|message| message.q850_cause);
         let end = v1::EndLeg {
             call: key.call,
             leg: key.leg,
@@ -674,6 +690,7 @@ impl LegReconciler {
             q850_cause: q850_cause.map_or(0, u32::from),
             trunk_refusal: self.campaign_legs.trunk_refusal(key).into(),
             is_handed_back,
+            report: self.take_leg_report(key, cause),
         };
         self.queue_end_report(
             LegEndReport { tenant, generation, end },

@@ -356,6 +356,7 @@ const fn call_and_leg(kind: &proto::v1::command::Kind) -> Option<(u64, u32)> {
         Kind::EndSpeech(end) => Some((end.call, end.leg)),
         Kind::ReportRecordingCode(report) => Some((report.call, report.leg)),
         Kind::EndRobot(end) => Some((end.call, end.leg)),
+        Kind::ReportLegQuality(report) => Some((report.call, report.leg)),
         Kind::ReportSpeech(report) => Some((report.call, report.leg)),
         Kind::ReportMachineDetection(report) => Some((report.call, report.leg)),
         _ => None,

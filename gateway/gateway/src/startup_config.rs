@@ -94,6 +94,12 @@ pub struct GatewayConfig {
     /// poor), always or never. The gateway then transcodes, which takes much more CPU time.
     #[arg(long, env = "CORDBOARD_WEBRTC_OPUS", default_value = "auto", value_name = "WHEN")]
     pub webrtc_opus: sip::OpusPolicy,
+    /// The DSCP value of RTP packets: a name such as ef or af41, or a number from 0 to 63.
+    #[arg(long, env = "CORDBOARD_RTP_DSCP", default_value = "ef", value_name = "DSCP")]
+    pub rtp_dscp: media::Dscp,
+    /// The DSCP value of SIP packets.
+    #[arg(long, env = "CORDBOARD_SIP_DSCP", default_value = "cs3", value_name = "DSCP")]
+    pub sip_dscp: media::Dscp,
     /// First UDP port of the RTP port range.
     #[arg(long, env = "CORDBOARD_RTP_FIRST", default_value_t = 10_000, value_name = "PORT")]
     pub rtp_first: u16,

@@ -82,6 +82,8 @@ impl SipTcpSender {
 pub(crate) struct TcpTransportConfig {
     pub(crate) limits: GatewayLimits,
     pub(crate) tls: Option<SipTls>,
+    /// The mark of outbound connections. Inbound ones inherit it from their listener.
+    pub(crate) dscp: media::Dscp,
     pub(crate) ws_origins: Arc<[String]>,
     pub(crate) directory: SharedDirectory,
     pub(crate) trunks: SharedTrunks,

@@ -9,6 +9,10 @@ use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 
 /// The time without RTP after which a leg's audio counts as missing.
 const RTP_MISSING_MS: u64 = 2_000;
+/// The length in samples of a pause that shows voice activity detection, rather than hold or mute.
+const SPEECH_PAUSE_SAMPLES: Range<u32> = 1_600..16_000;
+/// A party that has made this many such pauses suppresses silence without sending comfort noise.
+const SPEECH_PAUSES_MIN: u8 = 3;
 /// How much longer than its tone a key press may take to arrive by SIP INFO.
 const INFO_DELAY_MS: u64 = 200;
 /// The longest digit duration that is accepted from a SIP INFO request.
@@ -53,10 +57,23 @@ pub(crate) struct RtpActivity {
     is_suppressing_silence: bool,
     /// The latest time at which audio arrived or was not expected.
     last_ms: Option<u64>,
+    last_packet_ms: Option<u64>,
+    /// The sequence number and the timestamp of the last audio packet.
+    last_audio: Option<(u16, u32)>,
+    speech_pauses: u8,
 }
 
 impl RtpActivity {
     pub(crate) fn receive(&mut self, now_ms: u64, received: ReceivedPacket<'_>) {
+        if let ReceivedPacket::Audio { header, .. } = received
+            && let Some((sequence, timestamp)) =
+                self.last_audio.replace((header.sequence, header.timestamp))
+            && header.sequence == sequence.wrapping_add(1)
+            && SPEECH_PAUSE_SAMPLES.contains(&header.timestamp.wrapping_sub(timestamp))
+        {
+            self.speech_pauses = self.speech_pauses.saturating_add(1);
+        }
+
         self.is_suppressing_silence = match received {
             ReceivedPacket::ComfortNoise { .. } => true,
             ReceivedPacket::Audio { codec: Codec::G729, payload, .. } => {
@@ -67,12 +84,23 @@ impl RtpActivity {
             _ => return,
         };
         self.last_ms = Some(now_ms);
+        self.last_packet_ms = Some(now_ms);
+    }
+
+    /// Returns true if the party may be sending nothing because nobody speaks.
+    pub(crate) const fn suppresses_silence(&self) -> bool {
+        self.is_suppressing_silence || self.speech_pauses >= SPEECH_PAUSES_MIN
+    }
+
+    /// Returns when audio, comfort noise or a key press last arrived.
+    pub(crate) const fn last_packet_ms(&self) -> Option<u64> {
+        self.last_packet_ms
     }
 
     /// Returns the period up to now in which audio has been missing, once that is long enough.
     /// `is_expected` is false unless the party's SDP says that it sends.
     pub(crate) fn poll_missing(&mut self, now_ms: u64, is_expected: bool) -> Option<Range<u64>> {
-        if !is_expected || self.is_suppressing_silence {
+        if !is_expected || self.suppresses_silence() {
             self.last_ms = Some(now_ms);
         }
         let last_ms = *self.last_ms.get_or_insert(now_ms);
@@ -105,6 +133,20 @@ mod tests {
 
     fn audio(codec: Codec, payload: &[u8]) -> ReceivedPacket<'_> {
         ReceivedPacket::Audio { header: HEADER, codec, payload }
+    }
+
+    #[test]
+    fn pauses_in_speech_reveal_silence_suppression_but_loss_does_not() {
+        for (sequence_step, is_suppression) in [(1, true), (25, false)] {
+            let mut activity = RtpActivity::default();
+            for at in 0..4 {
+                let (sequence, timestamp) = (at * sequence_step, u32::from(at) * 4_000);
+                let header = RtpHeader { sequence, timestamp, ..HEADER };
+                let packet = ReceivedPacket::Audio { header, codec: Codec::Pcma, payload: &[0] };
+                activity.receive(u64::from(at) * 500, packet);
+            }
+            assert_eq!(activity.poll_missing(9_000, true).is_none(), is_suppression);
+        }
     }
 
     #[test]

@@ -16,10 +16,13 @@ pub(crate) use self::leg_socket::LegSocket;
 use self::leg_socket::{send_report, unprotect_in_place};
 pub(crate) use self::socket_poller::{PollerWaker, SocketPoller};
 use crate::announcement_playback::AnnouncementPlayback;
+use crate::audio_watch::AudioWatcher;
 use crate::call_capture::{CaptureOutbox, CaptureTarget, CaptureWriter, LegCapture};
 use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
-use crate::media_interface::{EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint};
+use crate::media_interface::{
+    AudioWatch, EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint,
+};
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 use crate::packet_scope::PacketScope;
 use crate::prompt_store::EncodedPrompt;
@@ -113,6 +116,10 @@ pub(crate) enum MediaCommand {
         key: MediaLegId,
         cause: PauseCause,
         effect: Option<PauseEffect>,
+    },
+    Watch {
+        key: MediaLegId,
+        watch: AudioWatch,
     },
     Play {
         key: MediaLegId,
@@ -380,6 +387,10 @@ impl MediaEventLoop {
                 let open_leg = self.leg_table.find_open_mut(key);
                 open_leg.map(|(_, open_leg)| open_leg.leg.pause.set(cause, effect))
             }
+            MediaCommand::Watch { key, watch } => {
+                let open_leg = self.leg_table.find_open_mut(key);
+                open_leg.map(|(_, it)| it.leg.watcher = AudioWatcher::new(now_ms, watch))
+            }
             MediaCommand::Play { key, announcement, missing } => {
                 self.context.counters.add(MediaCounter::PromptsMissing, missing);
                 self.leg_table.play(key, announcement)
@@ -411,7 +422,7 @@ impl MediaEventLoop {
 
     fn close_leg(&mut self, now_ms: u64, mut open_leg: LegWithSocket<LegSocket>) {
         send_report(&mut open_leg, self.clock_reading(now_ms), true, &self.context.counters);
-        if let Some(quality) = open_leg.leg.quality(now_ms) {
+        if let Some(quality) = open_leg.leg.quality(self.clock_reading(now_ms)) {
             self.emit_event(MediaEvent::QualityReport { key: open_leg.leg.key, quality });
         }
         // Closing the socket also deregisters it from the poll.

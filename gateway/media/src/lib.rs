@@ -30,9 +30,11 @@
 //! (`prompt_loop`).
 
 mod announcement_playback;
+mod audio_watch;
 mod call_capture;
 mod capture_events;
 pub mod decoding;
+mod dscp;
 mod dtmf;
 pub mod endpointing;
 mod event_loop;
@@ -54,6 +56,7 @@ mod packet_scope;
 mod packetizer;
 mod prompt_loop;
 pub mod prompt_store;
+mod quality;
 mod receiver;
 pub mod reception_stats;
 mod recording_pause;
@@ -80,13 +83,14 @@ mod webrtc;
 pub use announcement_playback::{DIGITS_MAX, LATE_MS_MAX, PARTS_MAX};
 pub use call_capture::{CaptureBatch, CaptureSource, CaptureTarget, CapturedPacket, RecordingId};
 pub use capture_events::{CapturedEvent, CapturedEventKind};
+pub use dscp::Dscp;
 pub use media_config::MediaConfig;
 pub use media_counters::MediaCounter;
 pub use media_error::MediaError;
 pub use media_interface::{
-    AudioSources, Codec, DtmfMode, EgressFilter, InfoDigit, MediaBackend, MediaDirection,
-    MediaEvent, MediaEventReceiver, MediaLegId, QualityReport, RtpEndpoint, SdesKeys,
-    WebrtcParameters,
+    AudioRating, AudioSources, AudioWatch, Codec, DtmfMode, EgressFilter, InfoDigit, MediaBackend,
+    MediaDirection, MediaEvent, MediaEventReceiver, MediaLegId, QualityReport, RtpEndpoint,
+    SdesKeys, WebrtcParameters,
 };
 pub use media_leg::SHORT_LEG_MS;
 pub use media_plane::{MediaPlane, THREADS_MAX};

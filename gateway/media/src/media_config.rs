@@ -4,6 +4,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use crate::Dscp;
+
 /// The startup settings of the media plane.
 #[derive(Clone, Debug)]
 pub struct MediaConfig {
@@ -33,6 +35,8 @@ pub struct MediaConfig {
     /// The SO_RCVBUF size of each socket. The kernel buffers at most about twice this amount per
     /// leg.
     pub receive_buffer_bytes: usize,
+    /// The DSCP value of all packets.
+    pub dscp: Dscp,
 }
 
 impl Default for MediaConfig {
@@ -48,6 +52,7 @@ impl Default for MediaConfig {
             rtp_timeout_ms: 0,
             events_max: 16_384,
             receive_buffer_bytes: 16 * 1024,
+            dscp: Dscp::EF,
         }
     }
 }

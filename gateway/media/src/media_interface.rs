@@ -61,6 +61,17 @@ impl Codec {
         }
     }
 
+    /// Returns the codec's name in SDP.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Codec::Pcmu => "PCMU",
+            Codec::Pcma => "PCMA",
+            Codec::G722 => "G722",
+            Codec::Opus => "opus",
+            Codec::G729 => "G729",
+        }
+    }
+
     /// Returns the codec for a static RTP payload type.
     pub const fn from_payload_type(payload_type: u8) -> Option<Codec> {
         match payload_type {
@@ -264,12 +275,51 @@ pub struct QualityReport {
     pub jitter_ms: Option<u32>,
     /// The number of RTP packets sent to the remote party.
     pub packets_sent: u64,
-    /// The number of outgoing packets that the remote party reported as lost.
+    /// The number of outgoing packets that the remote party reported as lost, without the gaps that
+    /// the gateway has passed on from another party.
     pub remote_packets_lost: Option<u64>,
     /// The latest jitter that the remote party reported, in milliseconds.
     pub remote_jitter_ms: Option<u32>,
     /// The latest round-trip time in milliseconds.
     pub round_trip_ms: Option<u32>,
+    /// The number of incoming packets that were too late for a jitter buffer.
+    pub packets_late: u64,
+    /// The rating of the incoming audio.
+    pub received: AudioRating,
+    /// The rating of the outgoing audio.
+    pub sent: AudioRating,
+    /// The latest codec.
+    pub codec: Option<Codec>,
+    /// The time since the leg was connected.
+    pub measured_ms: u64,
+}
+
+/// How good one direction of a leg was. Values that are unknown are 0.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AudioRating {
+    /// The estimated mean opinion score (MOS) times 100.
+    pub mos_x100: u16,
+    /// The same for the worst interval of about five seconds.
+    pub worst_mos_x100: u16,
+    /// The end of that interval in Unix milliseconds.
+    pub worst_at_ms: u64,
+    /// The time in which audio should have arrived and did not.
+    pub no_audio_ms: u64,
+}
+
+/// What the gateway wants to know about the audio that a leg receives.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AudioWatch {
+    /// The leg is answered, and has no media timeout.
+    #[default]
+    Nothing,
+    /// The leg is not answered yet. [`MediaEvent::EarlyMedia`] reports whether audio arrives.
+    EarlyMedia,
+    /// [`MediaEvent::MediaTimeout`] reports that the audio has died.
+    MediaTimeout {
+        /// The time without RTP and RTCP after which it has.
+        timeout_ms: u32,
+    },
 }
 
 /// An event that the media plane reports to the gateway.
@@ -327,6 +377,26 @@ pub enum MediaEvent {
         /// The identifying number that the gateway passed to [`MediaBackend::announce`].
         number: u32,
     },
+    /// The early media of a leg with [`AudioWatch::EarlyMedia`] has started or stopped.
+    EarlyMedia {
+        /// The unanswered leg.
+        key: MediaLegId,
+        /// True if it has started.
+        is_arriving: bool,
+    },
+    /// The audio of a leg with [`AudioWatch::MediaTimeout`] has died. The event repeats after each
+    /// further timeout.
+    MediaTimeout {
+        /// The leg that receives nothing.
+        key: MediaLegId,
+    },
+    /// A leg's audio has been impaired since its last such event, which was at least 15 seconds ago.
+    Impaired {
+        /// The leg.
+        key: MediaLegId,
+        /// Its statistics so far.
+        quality: QualityReport,
+    },
     /// The final RTP quality statistics of a call leg. The event is emitted once, when a connected
     /// leg is closed, and is that leg's last event.
     QualityReport {
@@ -348,6 +418,9 @@ impl MediaEvent {
             | MediaEvent::RtpResumed { key }
             | MediaEvent::WebrtcConnection { key, .. }
             | MediaEvent::AnnouncementFinished { key, .. }
+            | MediaEvent::EarlyMedia { key, .. }
+            | MediaEvent::MediaTimeout { key }
+            | MediaEvent::Impaired { key, .. }
             | MediaEvent::QualityReport { key, .. } => *key,
         }
     }
@@ -390,6 +463,8 @@ pub trait MediaBackend: Send + Sync {
     fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>);
     /// Pauses the leg for one cause, or ends that cause's pause if `effect` is `None`.
     fn pause(&self, key: MediaLegId, cause: PauseCause, effect: Option<PauseEffect>);
+    /// Selects the events about the leg's incoming audio. A media timeout counts from this call.
+    fn watch(&self, key: MediaLegId, watch: AudioWatch);
     /// Plays the prompts in `parts` once, like an announcement that has no ID. A change of the leg's
     /// sources does not end it.
     fn play(&self, key: MediaLegId, parts: &[String]);

@@ -1,14 +1,17 @@
 //! The media state of one leg: its remote party, audio sources and outgoing stream. This module
 //! classifies packets but does no IO.
 
+mod audio_checks;
+
 use std::net::SocketAddr;
 
 use crate::announcement_playback::AnnouncementPlayback;
+use crate::audio_watch::AudioWatcher;
 use crate::call_capture::LegCapture;
 use crate::capture_events::RtpActivity;
 use crate::dtmf::{DtmfMethod, DtmfReceiver, DtmfSender};
 use crate::media_counters::MediaCounter;
-use crate::media_interface::{Codec, MediaLegId, QualityReport, RtpEndpoint};
+use crate::media_interface::{Codec, MediaLegId, RtpEndpoint};
 use crate::mixer::{AudioOutputMode, LegMixer};
 use crate::outgoing_stream::OutgoingRtpStream;
 use crate::packetizer::Packetizer;
@@ -79,6 +82,9 @@ pub(crate) struct MediaLeg {
     pub(crate) capture: Option<Box<LegCapture>>,
     /// Whether the remote party sends audio. It is tracked before and between captures too.
     pub(crate) rtp_activity: RtpActivity,
+    pub(crate) watcher: AudioWatcher,
+    /// The earliest time for the next `Impaired` event.
+    next_impairment_ms: u64,
     pub(crate) pause: LegPause,
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
     /// ends.
@@ -167,6 +173,8 @@ impl MediaLeg {
             speech_tap: None,
             capture: None,
             rtp_activity: RtpActivity::default(),
+            watcher: AudioWatcher::default(),
+            next_impairment_ms: 0,
             pause: LegPause::default(),
             last_announcement: None,
             dtmf_receiver: None,
@@ -378,6 +386,7 @@ impl MediaLeg {
         match codec {
             _ if is_event => ReceivedPacket::Dtmf { header, payload: packet.payload },
             Some(codec) if !packet.payload.is_empty() => {
+                self.rtcp.incoming.receive(now_ms, header);
                 ReceivedPacket::Audio { header, codec, payload: packet.payload }
             }
             Some(_) => ReceivedPacket::Empty { header },
@@ -393,7 +402,8 @@ impl MediaLeg {
         payload: &[u8],
         out: &'a mut [i16; SAMPLES_MAX],
     ) -> Option<&'a [i16]> {
-        let (decoder, rate) = (&mut self.tone_decoder, SampleRate::Narrow);
+        let decoder = &mut self.tone_decoder;
+        let rate = SampleRate::Narrow;
         if !decoder.as_ref().is_some_and(|decoder| decoder.matches(codec, rate)) {
             *decoder = LegDecoder::new(codec, rate).map(Box::new);
         }
@@ -524,7 +534,8 @@ impl MediaLeg {
         else {
             return;
         };
-        if self.rtcp.read(now, self.outgoing.ssrc_and_timestamp(0).0, compound) {
+        let stream = (self.outgoing.ssrc_and_timestamp(0).0, party.remote.codec);
+        if self.rtcp.read(now, stream, compound) {
             party.set_rtcp_source(from);
         }
     }
@@ -550,16 +561,6 @@ impl MediaLeg {
     ) -> Result<Option<Vec<u8>>, SrtpRejected> {
         let Some(protection) = &mut self.srtp else { return Ok(None) };
         protection.protect_rtcp(compound).map(Some).ok_or(SrtpRejected)
-    }
-
-    /// Returns the leg's RTP quality statistics. Returns `None` if the leg was never connected, or
-    /// if it lasted less than a second and carried no audio.
-    pub(crate) fn quality(&self, now_ms: u64) -> Option<QualityReport> {
-        if now_ms < self.connected_ms + SHORT_LEG_MS && !self.rtcp.carried_audio() {
-            return None;
-        }
-        let units = self.remote_party.as_ref()?.remote.codec.units_per_ms();
-        Some(self.rtcp.quality(units, units))
     }
 
     /// Returns the detector of the remote party's key presses.

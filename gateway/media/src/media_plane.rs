@@ -17,8 +17,8 @@ use crate::media_config::MediaConfig;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_error::MediaError;
 use crate::media_interface::{
-    AudioSources, EgressFilter, InfoDigit, MediaBackend, MediaEventReceiver, MediaLegId,
-    RtpEndpoint,
+    AudioSources, AudioWatch, EgressFilter, InfoDigit, MediaBackend, MediaEventReceiver,
+    MediaLegId, RtpEndpoint,
 };
 use crate::media_leg::MediaLeg;
 use crate::mixer::{LEGS_MAX, distinct_other_legs};
@@ -95,6 +95,7 @@ impl MediaPlane {
             rtp_timeout_ms,
             events_max,
             receive_buffer_bytes,
+            dscp,
         } = config;
         if threads == 0 || threads > THREADS_MAX {
             return Err(MediaError::Config("the number of media threads must be from 1 to 64"));
@@ -106,7 +107,7 @@ impl MediaPlane {
         prompts.seconds_max = prompts_seconds_max;
         let mut warnings = rtp_ports::warnings(&range);
         warnings.extend(errors.iter().map(ToString::to_string));
-        let ports = Arc::new(RtpPortPool::new(ip, range, receive_buffer_bytes));
+        let ports = Arc::new(RtpPortPool::new(ip, range, receive_buffer_bytes, dscp));
         let (events, receiver) = tokio::sync::mpsc::channel(events_max.max(1));
         let assignment = Mutex::new(MediaThreadAssignment::new(threads, packed_calls_max));
         let (workers, stop, identity) =
@@ -427,6 +428,10 @@ impl MediaBackend for MediaPlane {
 
     fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>) {
         self.capture(key, target);
+    }
+
+    fn watch(&self, key: MediaLegId, watch: AudioWatch) {
+        self.shared.send(key, MediaCommand::Watch { key, watch });
     }
 
     fn pause(&self, key: MediaLegId, cause: PauseCause, effect: Option<PauseEffect>) {

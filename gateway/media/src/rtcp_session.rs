@@ -1,7 +1,8 @@
 //! The RTCP session of one leg (RFC 3550 6): schedules and writes our reports and reads the remote
-//! party's. The caller supplies the time.
+//! party's, and keeps the leg's statistics. The caller supplies the time.
 
-use crate::media_interface::QualityReport;
+use crate::media_interface::{Codec, QualityReport};
+use crate::quality::{Conditions, IncomingQuality, OutgoingQuality};
 use crate::reception_stats::RtpReceptionStats;
 use crate::rtcp::{
     self, CNAME_BYTES, COMPOUND_BYTES_MAX, ParsedRtcpItem, RtcpCompoundPacket, RtcpReportBlock,
@@ -39,6 +40,12 @@ pub(crate) struct RtcpSession {
     /// next report.
     last_sender: Option<(u32, u64)>,
     remote_report: Option<RemoteRtcpReport>,
+    /// The packet count in the remote party's last sender report, and the packets received until then.
+    last_sender_counts: Option<(u32, u64)>,
+    /// See [`RtcpSession::last_sign_of_life_ms`].
+    sign_of_life_ms: Option<u64>,
+    pub(crate) incoming: IncomingQuality,
+    outgoing: OutgoingQuality,
 }
 
 /// The packet and octet counts of the outgoing stream.
@@ -51,7 +58,6 @@ struct RtpSentCounts {
 /// The statistics that the remote party reported about the outgoing stream.
 #[derive(Clone, Copy, Debug)]
 struct RemoteRtcpReport {
-    lost: u32,
     /// The share of lost packets in 1/256. It rises at once, and halves with each better report.
     recent_loss: u8,
     jitter: u32,
@@ -96,11 +102,16 @@ impl RtcpSession {
             has_reported: false,
             last_sender: None,
             remote_report: None,
+            last_sender_counts: None,
+            sign_of_life_ms: None,
+            incoming: IncomingQuality::default(),
+            outgoing: OutgoingQuality::default(),
         }
     }
 
     /// Counts a sent RTP packet.
-    pub(crate) fn sent(&mut self, payload_bytes: usize) {
+    pub(crate) fn sent(&mut self, sequence: u16, payload_bytes: usize) {
+        self.outgoing.send(sequence);
         self.sent.packets = self.sent.packets.wrapping_add(1);
         self.sent.octets = self.sent.octets.wrapping_add(payload_bytes as u32);
     }
@@ -167,16 +178,48 @@ impl RtcpSession {
     }
 
     /// Reads an RTCP packet from the remote party, ignoring report blocks about other streams.
-    pub(crate) fn read(&mut self, clock: MediaClockReading, ssrc: u32, compound: &[u8]) -> bool {
-        rtcp::read(compound, |report| match report {
-            ParsedRtcpItem::SenderReport(sender) => {
-                self.last_sender = Some(((sender.ntp >> 16) as u32, clock.now_ms))
-            }
-            ParsedRtcpItem::ReceptionReport(block) if block.ssrc == ssrc => {
-                self.read_block(clock, block)
-            }
+    pub(crate) fn read(
+        &mut self,
+        clock: MediaClockReading,
+        (ssrc, codec): (u32, Codec),
+        compound: &[u8],
+    ) -> bool {
+        let mut sender = None;
+        let mut block = None;
+        let is_valid = rtcp::read(compound, |report| match report {
+            ParsedRtcpItem::SenderReport(info) => sender = Some(info),
+            ParsedRtcpItem::ReceptionReport(it) if it.ssrc == ssrc => block = Some(it),
             ParsedRtcpItem::ReceptionReport(_) => {}
-        })
+        });
+        if !is_valid {
+            return false;
+        }
+
+        let mut is_audio_lost = false;
+        if let Some(sender) = sender {
+            self.last_sender = Some(((sender.ntp >> 16) as u32, clock.now_ms));
+            let received = self.reception.totals().0;
+            let before = self.last_sender_counts.replace((sender.packets, received));
+            is_audio_lost = before.is_some_and(|it| it.0 != sender.packets && it.1 == received);
+        }
+        if !is_audio_lost {
+            self.sign_of_life_ms = Some(clock.now_ms);
+        }
+
+        match block {
+            Some(block) => {
+                self.read_block(clock, block);
+                self.outgoing.read_block(&block, self.conditions(clock, codec));
+            }
+            None => self.outgoing.read_without_block(sender.is_some()),
+        }
+        true
+    }
+
+    /// Returns when RTCP last showed that the remote party is there. A report of packets that have
+    /// not arrived does not count, because that party is not muted.
+    pub(crate) const fn last_sign_of_life_ms(&self) -> Option<u64> {
+        self.sign_of_life_ms
     }
 
     fn read_block(&mut self, clock: MediaClockReading, block: RtcpReportBlock) {
@@ -188,7 +231,6 @@ impl RtcpSession {
         let is_known =
             block.last_sender != 0 && round_trip > -66 && round_trip_ms <= ROUND_TRIP_MS_MAX;
         self.remote_report = Some(RemoteRtcpReport {
-            lost: block.lost.max(0).unsigned_abs(),
             recent_loss: block.fraction_lost.max(self.recent_loss() / 2),
             jitter: block.jitter,
             round_trip_ms: is_known
@@ -207,20 +249,43 @@ impl RtcpSession {
         self.remote_report.map_or(0, |report| report.recent_loss)
     }
 
-    /// Returns the loss, jitter and round-trip statistics of the leg. Jitter is converted to
-    /// milliseconds using the RTP timestamp units per millisecond of the incoming (`their_clock`)
-    /// and outgoing (`our_clock`) stream.
-    pub(crate) fn quality(&self, their_clock: u32, our_clock: u32) -> QualityReport {
-        let (packets_received, packets_lost) = self.reception.totals();
+    /// Rates the incoming audio if an interval is over.
+    pub(crate) fn end_due_interval(&mut self, clock: MediaClockReading, codec: Codec) {
+        if self.incoming.is_interval_over(clock.now_ms) {
+            let conditions = self.conditions(clock, codec);
+            self.incoming.end_interval(clock.now_ms, self.reception.totals(), conditions);
+        }
+    }
+
+    /// Returns whether either direction was impaired since the previous call.
+    pub(crate) fn take_impairment(&mut self) -> bool {
+        self.incoming.take_impairment() | self.outgoing.take_impairment()
+    }
+
+    /// Returns the statistics of the leg, except its duration.
+    pub(crate) fn quality(&self, clock: MediaClockReading, codec: Codec) -> QualityReport {
+        let totals @ (packets_received, packets_lost) = self.reception.totals();
+        let conditions = self.conditions(clock, codec);
+        let to_ms = |jitter| jitter / codec.units_per_ms();
         QualityReport {
             packets_received,
             packets_lost,
-            jitter_ms: self.reception.jitter().map(|jitter| jitter / their_clock),
+            jitter_ms: self.reception.jitter().map(to_ms),
             packets_sent: self.sent.packets.into(),
-            remote_packets_lost: self.remote_report.map(|reported| reported.lost.into()),
-            remote_jitter_ms: self.remote_report.map(|reported| reported.jitter / our_clock),
+            remote_packets_lost: self.outgoing.lost(),
+            remote_jitter_ms: self.remote_report.map(|reported| to_ms(reported.jitter)),
             round_trip_ms: self.remote_report.and_then(|reported| reported.round_trip_ms),
+            packets_late: self.incoming.late(),
+            received: self.incoming.rating(totals, conditions),
+            sent: self.outgoing.rating(conditions),
+            codec: Some(codec),
+            measured_ms: 0,
         }
+    }
+
+    fn conditions(&self, clock: MediaClockReading, codec: Codec) -> Conditions {
+        let round_trip_ms = self.remote_report.and_then(|it| it.round_trip_ms).unwrap_or(0);
+        Conditions { codec, round_trip_ms, unix_ms: clock.unix_ms }
     }
 }
 
@@ -265,7 +330,7 @@ mod tests {
         let (mut local, mut remote) = (RtcpSession::new([1; 12]), RtcpSession::new([2; 12]));
         let mut out = [0; COMPOUND_BYTES_MAX];
         for index in 0..100 {
-            local.sent(160);
+            local.sent(index, 160);
             if index % 10 != 5 {
                 remote.record_received(
                     packet(OURS, index),
@@ -278,12 +343,12 @@ mod tests {
         let length = local
             .write(at(1_000), (OURS, 8_000), false, &mut out)
             .expect("an RTCP report should be produced");
-        assert!(remote.read(at(1_040), THEIRS, &out[..length]));
+        assert!(remote.read(at(1_040), (THEIRS, Codec::Pcma), &out[..length]));
         let length = remote
             .write(at(1_740), (THEIRS, 0), false, &mut out)
             .expect("an RTCP report should be produced");
-        assert!(local.read(at(1_780), OURS, &out[..length]));
-        let quality = local.quality(8, 8);
+        assert!(local.read(at(1_780), (OURS, Codec::Pcma), &out[..length]));
+        let quality = local.quality(at(1_780), Codec::Pcma);
         assert!(
             (79..=81)
                 .contains(&quality.round_trip_ms.expect("the round-trip time should be measured")),
@@ -299,8 +364,25 @@ mod tests {
         assert_eq!((quality.packets_received, quality.jitter_ms), (0, None));
         // A report about another stream is ignored.
         let mut other = RtcpSession::new([3; 12]);
-        assert!(other.read(at(1_780), 99, &out[..length]));
-        assert_eq!(other.quality(8, 8).remote_packets_lost, None);
+        assert!(other.read(at(1_780), (99, Codec::Pcma), &out[..length]));
+        assert_eq!(other.quality(at(1_780), Codec::Pcma).remote_packets_lost, None);
+    }
+
+    #[test]
+    fn report_of_packets_that_never_arrived_is_no_sign_of_life() {
+        let (mut local, mut remote) = (RtcpSession::new([1; 12]), RtcpSession::new([2; 12]));
+        let mut report_at = |now_ms, is_sending| {
+            if is_sending {
+                remote.sent((now_ms / 5_000) as u16, 160);
+            }
+            let mut out = [0; COMPOUND_BYTES_MAX];
+            let length = remote.write(at(now_ms), (THEIRS, 0), false, &mut out).expect("a report");
+            assert!(local.read(at(now_ms), (OURS, Codec::Pcma), &out[..length]));
+            local.last_sign_of_life_ms()
+        };
+        assert_eq!(report_at(5_000, true), Some(5_000));
+        assert_eq!(report_at(10_000, true), Some(5_000));
+        assert_eq!(report_at(15_000, false), Some(15_000), "a muted phone reports no new packets");
     }
 
     #[test]

@@ -44,6 +44,7 @@ const ENFILE: i32 = 23;
 pub(crate) struct RtpPortPool {
     ip: IpAddr,
     receive_buffer_bytes: usize,
+    dscp: crate::Dscp,
     table: Mutex<RtpPortTable>,
     released: Condvar,
 }
@@ -72,6 +73,7 @@ impl RtpPortPool {
         ip: IpAddr,
         range: RangeInclusive<u16>,
         receive_buffer_bytes: usize,
+        dscp: crate::Dscp,
     ) -> RtpPortPool {
         let usable = range.filter(|port| *port != 0 && !BLOCKED_BY_BROWSERS.contains(port));
         let (mut even, odd): (VecDeque<u16>, _) = usable.partition(|port| port.is_multiple_of(2));
@@ -82,6 +84,7 @@ impl RtpPortPool {
         RtpPortPool {
             ip,
             receive_buffer_bytes,
+            dscp,
             table: Mutex::new(RtpPortTable {
                 even,
                 odd,
@@ -202,6 +205,7 @@ impl RtpPortPool {
         socket.set_nonblocking(true)?;
         socket.set_recv_buffer_size(self.receive_buffer_bytes)?;
         socket.bind(&address.into())?;
+        self.dscp.mark(&(&socket).into())?;
         Ok(socket.into())
     }
 
@@ -292,7 +296,7 @@ mod tests {
     #[test]
     fn ports_that_browsers_block_are_never_used() {
         let free_ports = |range| {
-            let pool = RtpPortPool::new(IpAddr::from([127, 0, 0, 1]), range, 0);
+            let pool = RtpPortPool::new(IpAddr::from([127, 0, 0, 1]), range, 0, crate::Dscp::EF);
             let table = pool.table();
             let mut ports: Vec<u16> = table.even.iter().chain(&table.odd).copied().collect();
             ports.sort_unstable();

@@ -57,7 +57,7 @@ pub use endpoint::{Endpoint, RECONNECT_TIMEOUT_MS, RegisteredPhone, VOICEMAIL_PR
 pub use endpoint_config::{EndpointConfig, SipLimits, SipTimers};
 pub use forwarding_party::ForwardingParty;
 pub use geolocation::CivicAddress;
-pub use message_head::{MessageHead, StartLine, called_party_of, caller_of, user_of};
+pub use message_head::{HangupFault, MessageHead, StartLine, called_party_of, caller_of, user_of};
 pub use message_redaction::{TransactionInfo, is_call_related, redact, transaction_info};
 pub use message_writer::COMPLETED_ELSEWHERE;
 pub use public_types::{

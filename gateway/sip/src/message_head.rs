@@ -146,20 +146,65 @@ impl<'a> MessageHead<'a> {
         })
     }
 
-    /// Returns the Q.850 cause in the Reason header of a failure response (RFC 6432).
+    /// Returns the Q.850 cause in the Reason header of a failure response (RFC 6432), a BYE or a CANCEL.
     #[must_use]
     pub fn q850_cause(&self) -> Option<u8> {
-        self.start.status().filter(|status| *status >= 400)?;
-        let cause_of = |reason: &[u8]| {
-            let protocol = reason.split(|byte| *byte == b';').next()?;
-            let digits = std::str::from_utf8(raw_headers::param(reason, b"cause")).ok()?;
-            let cause = digits.parse().ok().filter(|cause| (1..=127).contains(cause));
-            cause.filter(|_| protocol.trim_ascii().eq_ignore_ascii_case(b"Q.850"))
+        let cause = self.reasons().find_map(|reason| reason_cause(reason, b"Q.850"))?;
+        u8::try_from(cause).ok().filter(|cause| (1..=127).contains(cause))
+    }
+
+    /// Returns the fault that the Reason header of a BYE names (RFC 3326), if any.
+    #[must_use]
+    pub fn hangup_fault(&self) -> Option<HangupFault> {
+        // No cause means a media timeout, so phones and switches name it in the text.
+        let names_timeout = |reason: &[u8]| {
+            let letters = reason.iter().filter(|byte| byte.is_ascii_alphabetic());
+            let text: String = letters.map(|byte| char::from(byte.to_ascii_lowercase())).collect();
+            ["rtptimeout", "mediatimeout", "rtpinactiv", "mediainactiv"]
+                .iter()
+                .any(|it| text.contains(it))
         };
+        let names_failure = |reason: &[u8]| {
+            matches!(reason_cause(reason, b"Q.850"), Some(27 | 34 | 38 | 41 | 42 | 44 | 47 | 102))
+                || matches!(reason_cause(reason, b"SIP"), Some(408 | 500..=504))
+        };
+        match self.start {
+            StartLine::Request { method: b"BYE", .. } if self.reasons().any(names_timeout) => {
+                Some(HangupFault::MediaTimeout)
+            }
+            StartLine::Request { method: b"BYE", .. } => {
+                self.reasons().any(names_failure).then_some(HangupFault::Network)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the P-Early-Media header of a provisional response forbids its early media
+    /// (RFC 5009), or `None` if it says nothing about that.
+    #[must_use]
+    pub fn forbids_early_media(&self) -> Option<bool> {
+        self.start.status().filter(|status| (101..200).contains(status))?;
+        self.list_values(b"P-Early-Media").find_map(|direction| {
+            match &direction.trim_ascii().to_ascii_lowercase()[..] {
+                b"inactive" | b"recvonly" => Some(true),
+                b"sendrecv" | b"sendonly" => Some(false),
+                _ => None,
+            }
+        })
+    }
+
+    /// Returns the values of the Reason headers of a message that ends a call.
+    fn reasons(&self) -> impl Iterator<Item = &[u8]> {
+        let ends_call = matches!(self.start, StartLine::Request { method: b"BYE" | b"CANCEL", .. })
+            || self.start.status().is_some_and(|status| status >= 400);
+        ends_call.then(|| self.list_values(b"Reason")).into_iter().flatten()
+    }
+
+    fn list_values(&self, header: &'static [u8]) -> impl Iterator<Item = &[u8]> {
         raw_headers::fields(self.bytes)
             .take(FIELDS_MAX)
-            .filter(|(name, _)| name.eq_ignore_ascii_case(b"Reason"))
-            .find_map(|(_, value)| raw_headers::split_list(value).find_map(cause_of))
+            .filter(move |(name, _)| name.eq_ignore_ascii_case(header))
+            .flat_map(|(_, value)| raw_headers::split_list(value))
     }
 
     /// Returns true for a CANCEL whose Reason header says that the call was answered elsewhere:
@@ -242,6 +287,22 @@ pub fn user_of(uri: &[u8]) -> Option<&str> {
         _ => return None,
     };
     user.split([';', ':', '?']).next()
+}
+
+/// The fault because of which a remote party has hung up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HangupFault {
+    /// It received no audio.
+    MediaTimeout,
+    /// The network behind it has failed.
+    Network,
+}
+
+/// Returns the cause in one value of a Reason header, if it is for this protocol.
+fn reason_cause(reason: &[u8], protocol: &[u8]) -> Option<u16> {
+    let named = reason.split(|byte| *byte == b';').next()?.trim_ascii();
+    let cause = std::str::from_utf8(raw_headers::param(reason, b"cause")).ok()?.parse().ok();
+    cause.filter(|_| named.eq_ignore_ascii_case(protocol))
 }
 
 #[cfg(test)]

@@ -289,6 +289,26 @@ groups:
         annotations:
           summary: "RTP packet loss is high: 5% of call legs lose at least {{ $value | humanizePercentage }} of {{ $labels.way }} audio"
           runbook_url: docs/alerts.md#cordboardsoundbad
+      - alert: CordboardPoorAudio
+        expr: >-
+          sum by (cordboard_cluster, trunk) (rate(cordboard_gateway_poor_audio_legs_total[10m]))
+          / sum by (cordboard_cluster, trunk) (rate(cordboard_gateway_answered_legs_total[10m])) > 0.2
+          and sum by (cordboard_cluster, trunk) (increase(cordboard_gateway_poor_audio_legs_total[10m])) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the call legs of {{ if $labels.trunk }}trunk {{ $labels.trunk }}{{ else }}agents' phones{{ end }} have poor audio"
+          runbook_url: docs/alerts.md#cordboardpooraudio
+      - alert: CordboardCallsDropped
+        expr: >-
+          sum by (cordboard_cluster, trunk) (rate(cordboard_gateway_dropped_legs_total[10m]))
+          / sum by (cordboard_cluster, trunk) (rate(cordboard_gateway_answered_legs_total[10m])) > 0.05
+          and sum by (cordboard_cluster, trunk) (increase(cordboard_gateway_dropped_legs_total[10m])) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the call legs of {{ if $labels.trunk }}trunk {{ $labels.trunk }}{{ else }}agents' phones{{ end }} are dropped"
+          runbook_url: docs/alerts.md#cordboardcallsdropped
       - alert: CordboardPortsMissing
         expr: >-
           increase(cordboard_gateway_media_ports_missing_total[5m]) > 0

@@ -17,6 +17,7 @@ mod channel_settings;
 pub mod dial_policy;
 pub mod erasure;
 mod leg_audio_instructions;
+mod leg_quality;
 mod phone_extensions;
 mod phone_numbers;
 mod proto_reflection;

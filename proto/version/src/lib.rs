@@ -339,6 +339,9 @@ features! {
     TrunkCallData = 16,
     /// A call counts against the agent who placed it until it ends, also after a transfer.
     PlacedCallLimits = 16,
+    /// Each leg's end and audio quality are stored, a dropped call has a cause, an agent's phone gets
+    /// the carrier's reason for a failed call, and a media timeout returns a caller to the queue.
+    LegRecords = 16,
 }
 
 impl Feature {

@@ -169,7 +169,7 @@ class MockPeerConnection {
     this.#audio = {
       direction: 'sendrecv',
       receiver: { track: { kind: 'audio' } },
-      sender: { dtmf: { insertDTMF: (digits) => { peer.dtmf += digits; } }, replaceTrack: async (track) => { peer.track = track; } },
+      sender: { getParameters: () => ({ encodings: [{}] }), setParameters: async () => {}, dtmf: { insertDTMF: (digits) => { peer.dtmf += digits; } }, replaceTrack: async (track) => { peer.track = track; } },
     };
   }
 

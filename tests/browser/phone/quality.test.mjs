@@ -11,6 +11,7 @@ const statsAt = (poll, fault = {}) => [
     concealedSamples: poll * 1_000, silentConcealedSamples: poll * 900, ...fault.inbound,
   },
   { type: 'remote-inbound-rtp', kind: 'audio', fractionLost: 0, roundTripTime: 0.04, ...fault.remoteInbound },
+  { type: 'remote-outbound-rtp', kind: 'audio', ...fault.sender },
   { type: 'media-source', kind: 'audio', totalAudioEnergy: poll * 0.01, ...fault.source },
   { type: 'candidate-pair', nominated: true, currentRoundTripTime: 0.04, ...fault.pair },
 ];
@@ -34,9 +35,15 @@ test('packet loss, jitter and delay are reported while they last', () => {
   const gaps = verdicts((until, poll) => ({ inbound: { concealedSamples: poll * 1_000 + (until - 2) * 9_600 } }));
   assert.deepEqual([gaps.slice(0, 6), gaps.at(-1)], [expected('jitter'), '']);
   assert.deepEqual(verdicts((until, poll) => ({ inbound: { jitter: poll > until ? 0 : 0.08 } })).slice(0, 8), [...expected('jitter'), 'jitter', '']);
-  assert.equal(verdicts(() => ({ remoteInbound: { fractionLost: 0.1 } })).at(-1), 'packetLoss', 'loss reported by the remote party counts too');
+  assert.equal(verdicts(() => ({ remoteInbound: { fractionLost: 0.1 } })).at(-1), 'ownNetwork', 'the gateway reports only the loss on this network');
   assert.equal(verdicts(() => ({ pair: { currentRoundTripTime: 0.7 } })).at(-1), 'highLatency');
   assert.equal(verdicts(() => ({ remoteInbound: { roundTripTime: 0.7 } })).at(-1), 'highLatency');
+});
+
+test('loss is blamed on the network on which it happened', () => {
+  const lossy = (sentPerPoll) => (_, poll) => (
+    { inbound: { packetsLost: poll * 10, packetsReceived: poll * 90 }, sender: { packetsSent: poll * sentPerPoll, remoteTimestamp: poll * 2_000 } });
+  assert.deepEqual([verdicts(lossy(100)).at(-1), verdicts(lossy(90)).at(-1)], ['ownNetwork', 'otherNetwork']);
 });
 
 test('a microphone without input is reported as silent unless it is muted', () => {

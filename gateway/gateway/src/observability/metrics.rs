@@ -22,6 +22,7 @@ use crate::{
 
 use super::call_tracing::CallTraceSampler;
 
+mod call_leg_metrics;
 mod campaign_metrics;
 mod media_plane_metrics;
 mod media_quality_metrics;
@@ -30,6 +31,7 @@ mod speech_recognition_metrics;
 mod trunk_metrics;
 mod voice_bot_metrics;
 
+use call_leg_metrics::CallLegMetrics;
 use campaign_metrics::CampaignMetrics;
 pub(crate) use campaign_metrics::NotDialledReason;
 use media_plane_metrics::MediaPlaneMetrics;
@@ -166,6 +168,7 @@ pub(crate) struct GatewayMetrics {
     setup: HistogramWithExemplars<TraceLabel>,
     trunks: TrunkMetrics,
     media_quality: MediaQualityMetrics,
+    pub(crate) call_legs: CallLegMetrics,
     pub(crate) bots: VoiceBotMetrics,
     pub(crate) speech: SpeechRecognitionMetrics,
     pub(crate) campaigns: CampaignMetrics,
@@ -306,6 +309,7 @@ impl GatewayMetrics {
         // Each feature registers its own metrics.
         let media = MediaPlaneMetrics::new(registry);
         let media_quality = MediaQualityMetrics::new(registry);
+        let call_legs = CallLegMetrics::new(registry);
         let bots = VoiceBotMetrics::new(registry);
         let speech = SpeechRecognitionMetrics::new(registry);
         let campaigns = CampaignMetrics::new(registry);
@@ -339,6 +343,7 @@ impl GatewayMetrics {
             setup,
             trunks,
             media_quality,
+            call_legs,
             bots,
             speech,
             campaigns,
@@ -544,6 +549,10 @@ pub fn metrics_sample() -> String {
         remote_jitter_ms: Some(0),
         ..media::QualityReport::default()
     });
+    let audio = Some(proto::v1::RtpStatistics { mos_x100: 440, ..Default::default() });
+    let quality = proto::v1::LegMediaQuality { received: audio, sent: audio, ..Default::default() };
+    metrics.call_legs.count_end("", false);
+    metrics.call_legs.record_quality("", &quality);
     metrics.media.set(0, |_| 0);
     metrics.encode_text()
 }

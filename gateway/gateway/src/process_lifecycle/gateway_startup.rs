@@ -210,6 +210,7 @@ impl GatewayStartupContext {
         let config = TcpTransportConfig {
             limits: self.config.limits.clone(),
             tls,
+            dscp: self.config.sip_dscp,
             ws_origins: self.config.ws_origins.clone().into(),
             trunks: Arc::clone(&self.status.trunks),
             directory: self.directory(),
@@ -618,6 +619,7 @@ fn start_media(
         load_percent_max: config.media_load_max,
         prompts: config.prompts.clone(),
         rtp_timeout_ms: config.limits.rtp_timeout_ms,
+        dscp: config.rtp_dscp,
         // Disable the media plane's limit on cached prompt audio, because `PromptLoader` enforces a
         // limit per tenant.
         prompts_seconds_max: u32::MAX,

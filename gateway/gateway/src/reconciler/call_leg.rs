@@ -3,10 +3,13 @@
 
 use std::sync::Arc;
 
-use media::{AudioSources, DtmfMode};
+use media::{AudioSources, AudioWatch, DtmfMode};
 use proto::v1;
 
-use super::{outbound_calls::OutboundCallAttempt, webrtc_connection::WebrtcState};
+use super::{
+    early_media::Ringback, outbound_calls::OutboundCallAttempt, sip_ladder::SipLadder,
+    webrtc_connection::WebrtcState,
+};
 use crate::{observability::metrics::CallLegPhase, trunks::TrunkCallSlot};
 
 /// The `owner_epoch` of a call that is still on the gateway that first received it and has never
@@ -48,6 +51,19 @@ pub(super) struct LegAnnouncement {
     pub(super) report_end: bool,
     /// The voicemail recording that starts after the announcement.
     pub(super) record: Option<v1::Recording>,
+}
+
+/// What a leg collects for its record, and how its audio is watched.
+#[derive(Default)]
+pub(super) struct LegDetails {
+    pub(super) ladder: SipLadder,
+    pub(super) trunk: Option<Arc<str>>,
+    /// Set if the end cause alone will not show why the leg was dropped.
+    pub(super) drop_cause: v1::DropCause,
+    pub(super) media_timeout_ms: u32,
+    /// What the media plane was last told to watch for.
+    pub(super) watch: AudioWatch,
+    pub(super) ringback: Ringback,
 }
 
 /// The actual and the desired state of one call leg.
@@ -106,6 +122,7 @@ pub(super) struct CallLeg {
     pub(super) trunk_slot: Option<TrunkCallSlot>,
     /// The DTMF mode of the leg's trunk, or the default if the leg uses no trunk.
     pub(super) dtmf_mode: DtmfMode,
+    pub(super) details: Option<Box<LegDetails>>,
 }
 
 impl CallLeg {
@@ -144,6 +161,7 @@ impl CallLeg {
             outbound: None,
             trunk_slot: None,
             dtmf_mode: DtmfMode::Auto,
+            details: None,
         }
     }
 

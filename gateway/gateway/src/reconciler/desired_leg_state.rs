@@ -123,6 +123,7 @@ impl LegReconciler {
             self.update_bot(key, desired);
             self.update_recognition(key, desired);
             self.update_machine_detection(key, desired);
+            self.update_media_timeout(key, desired);
         }
 
         // Store the desired state, because the leg may reach it only after a later SIP or media
@@ -275,6 +276,7 @@ impl LegReconciler {
                     return;
                 }
 
+                self.watch_audio(key);
                 self.start_recognition(key, tenant);
                 self.start_machine_detection(key);
                 self.apply_audio_sources(key, &sources);
@@ -392,11 +394,11 @@ impl LegReconciler {
             self.on_leg_ended(key, v1::EndCause::Lost, 0);
             return false;
         }
-        if let Some(media) = self.endpoint.remote_media(id).cloned() {
-            self.connect_media(id, &media);
-        }
         if let Some(leg) = self.legs.get_mut(&key) {
             (leg.answered, leg.answered_ms) = (true, now_ms);
+        }
+        if let Some(media) = self.endpoint.remote_media(id).cloned() {
+            self.connect_media(id, &media);
         }
         self.set_phase(key, CallLegPhase::Answered);
         self.await_webrtc(now_ms, id);

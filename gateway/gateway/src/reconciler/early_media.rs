@@ -4,12 +4,27 @@
 use std::sync::Arc;
 
 use media::{AudioSources, MediaLegId};
-use sip::{LegId, RemoteMedia, TimestampMs};
+use sip::{LegId, MessageHead, RemoteMedia, TimestampMs};
 
 use super::{
     CallLegPhase, LegReconciler, call_leg::DesiredLegState, desired_leg_state::looped_prompt,
     sip_events::key,
 };
+
+/// Decides whether the gateway plays ringback for a party that has offered early media (RFC 3960 3.2).
+#[derive(Clone, Copy, Default)]
+pub(super) struct Ringback {
+    /// True once a 180 Ringing has arrived.
+    is_ringing: bool,
+    is_media_arriving: bool,
+    is_media_forbidden: bool,
+}
+
+impl Ringback {
+    const fn is_local(self) -> bool {
+        self.is_ringing && (!self.is_media_arriving || self.is_media_forbidden)
+    }
+}
 
 impl LegReconciler {
     /// Sends ringing (180) or an early media prompt (183) to a caller without answering the call.
@@ -53,6 +68,34 @@ impl LegReconciler {
                     &Arc::new(AudioSources { legs: [other].into(), ..AudioSources::default() }),
                 );
             }
+            self.update_ringback(key, |_| ());
+        }
+    }
+
+    /// Notes what a provisional response says about ringing and early media.
+    pub(super) fn on_provisional_response(&mut self, key: MediaLegId, head: &MessageHead<'_>) {
+        self.update_ringback(key, |ringback| {
+            ringback.is_ringing |= head.start.status() == Some(180);
+            ringback.is_media_forbidden =
+                head.forbids_early_media().unwrap_or(ringback.is_media_forbidden);
+        });
+    }
+
+    pub(super) fn on_early_rtp(&mut self, key: MediaLegId, is_arriving: bool) {
+        self.update_ringback(key, |ringback| ringback.is_media_arriving = is_arriving);
+    }
+
+    /// Adds ringback to a ringing leg's early media, or removes it.
+    fn update_ringback(&mut self, key: MediaLegId, change: impl FnOnce(&mut Ringback)) {
+        let Some(leg) = self.legs.get_mut(&key).filter(|leg| !leg.answered) else { return };
+        let ringback = &mut leg.details.get_or_insert_default().ringback;
+        change(ringback);
+        let prompt = ringback.is_local().then(|| media::RINGING.into());
+
+        let listener = MediaLegId { leg: leg.early_media_listener, ..key };
+        if self.legs.get(&listener).is_some_and(|it| *it.audio_sources.legs == [key]) {
+            let sources = AudioSources { prompt, legs: [key].into(), ..AudioSources::default() };
+            self.set_audio_sources(listener, &Arc::new(sources));
         }
     }
 

@@ -149,6 +149,7 @@ impl LegReconciler {
         self.update_bot(key, &desired);
         self.update_recognition(key, &desired);
         self.update_machine_detection(key, &desired);
+        self.update_media_timeout(key, &desired);
 
         let resolve_prompts = |language: &str, parts: &[String]| {
             self.config.prompts.resolve_parts(&self.view, tenant, language, parts)

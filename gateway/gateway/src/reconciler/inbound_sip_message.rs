@@ -2,7 +2,7 @@
 //! that the message caused.
 
 use bytes::Bytes;
-use sip::{MessageHead, StartLine, TransportFlow};
+use sip::{HangupFault, MessageHead, StartLine, TransportFlow};
 
 use crate::refused_calls::RefusalReason;
 
@@ -17,8 +17,9 @@ pub(super) struct InboundSipMessage {
     pub(super) status: Option<u16>,
     /// The Retry-After value of a 503 response in seconds, or 0 if absent.
     pub(super) retry_after_seconds: u32,
-    /// The Q.850 cause of a failure response.
+    /// The Q.850 cause of a failure response, a BYE or a CANCEL.
     pub(super) q850_cause: Option<u8>,
+    pub(super) hangup_fault: Option<HangupFault>,
     /// True for a CANCEL of a call that was answered elsewhere.
     pub(super) is_completed_elsewhere: bool,
     /// The reason for refusing the request, if the SIP status does not explain it.
@@ -38,6 +39,7 @@ impl InboundSipMessage {
             status: head.start.status(),
             retry_after_seconds: head.retry_after_seconds(),
             q850_cause: head.q850_cause(),
+            hangup_fault: head.hangup_fault(),
             is_completed_elsewhere: head.is_completed_elsewhere(),
             refusal_reason: None,
         }

@@ -4,9 +4,9 @@
 use cluster_version::Feature;
 use media::{MediaLegId, QualityReport};
 use proto::v1::{self, command::Kind};
-use sip::LegId;
+use sip::{HangupFault, LegId};
 
-use super::LegReconciler;
+use super::{LegReconciler, desired_leg_state::CALLER_LEG};
 use crate::shard_messages::{CommandReplyTag, CommandUrgency};
 
 /// Maximum time in milliseconds for which reporting the end of a leg waits for its media quality
@@ -53,6 +53,40 @@ impl LegReconciler {
         self.submit(tenant, Kind::EndSpeech(end), CommandUrgency::Deferred, None);
     }
 
+    /// Returns the gateway's part of the record of a leg that has just ended. A leg that rang until
+    /// it was no longer needed has none.
+    pub(super) fn take_leg_report(
+        &mut self,
+        key: MediaLegId,
+        cause: v1::EndCause,
+    ) -> Option<Box<v1::LegReport>> {
+        let leg = self.legs.get_mut(&key)?;
+        let details = leg.details.take().unwrap_or_default();
+        let fault = self.inbound.as_ref().and_then(|inbound| inbound.hangup_fault);
+        let drop_cause = match fault.filter(|_| cause == v1::EndCause::Hangup) {
+            Some(HangupFault::MediaTimeout) => v1::DropCause::MediaTimeout,
+            Some(HangupFault::Network) => v1::DropCause::NetworkError,
+            None => details.drop_cause,
+        };
+        let is_faulty = cause.is_fault() || drop_cause != v1::DropCause::Unspecified;
+        let trunk = details.trunk.as_deref().unwrap_or_default();
+        if leg.answered {
+            self.config.metrics.call_legs.count_end(trunk, is_faulty);
+        }
+
+        let was_cancelled =
+            cause == v1::EndCause::Ordered && !leg.answered && key.leg != CALLER_LEG;
+        let keeps_ladder = is_faulty || cause == v1::EndCause::Rejected;
+        let report = v1::LegReport {
+            trunk: trunk.to_owned(),
+            codec: String::new(),
+            drop_cause: drop_cause.into(),
+            sip_messages: if keeps_ladder { details.ladder.to_steps() } else { Vec::new() },
+        };
+        let is_stored = Feature::LegRecords.is_enabled(self.view.cluster_version) && !was_cancelled;
+        is_stored.then(|| Box::new(report))
+    }
+
     /// Queues the end of a leg for reporting to the cluster. It is submitted once its media
     /// statistics are known and the legs of the same call that ended earlier have been reported.
     pub(super) fn queue_end_report(&mut self, report: LegEndReport, had_audio: bool) {
@@ -69,12 +103,18 @@ impl LegReconciler {
 
     /// Adds the media statistics of a closed leg to its end report.
     pub(super) fn on_media_quality(&mut self, key: MediaLegId, quality: QualityReport) {
+        let statistics = self.media_quality(&quality);
         let Some(queued) = self.queued_ends.iter_mut().find(|queued| queued.report.key() == key)
         else {
             return;
         };
         let has_enough_packets = quality.packets_received + quality.packets_sent >= PACKETS_MIN;
-        queued.report.end.sound = has_enough_packets.then(|| media_quality_report(&quality));
+        let end = &mut queued.report.end;
+        end.sound = (has_enough_packets || statistics.is_poor()).then_some(statistics);
+        if let Some(report) = &mut end.report {
+            report.codec = quality.codec.map_or("", media::Codec::name).to_owned();
+            self.config.metrics.call_legs.record_quality(&report.trunk, &statistics);
+        }
         queued.awaits_statistics = false;
         self.release_ends(key.call);
     }
@@ -154,25 +194,5 @@ impl LegReconciler {
         if !reported && self.legs.get(&key).is_some_and(|leg| leg.generation == generation) {
             self.remove_leg(key);
         }
-    }
-}
-
-fn media_quality_report(quality: &QualityReport) -> v1::LegMediaQuality {
-    let direction = |packets, lost: Option<u64>, jitter_ms: Option<u32>| {
-        let (reported, lost, jitter_ms) =
-            (lost.is_some(), lost.unwrap_or_default(), jitter_ms.unwrap_or_default());
-        Some(v1::RtpStatistics { packets, told: reported, lost, jitter_ms })
-    };
-    let all = quality.packets_received + quality.packets_lost;
-    v1::LegMediaQuality {
-        received: direction(all, (all > 0).then_some(quality.packets_lost), quality.jitter_ms),
-        sent: direction(
-            quality.packets_sent,
-            quality.remote_packets_lost,
-            quality.remote_jitter_ms,
-        ),
-        // Report a measured round-trip time as at least 1 ms, because 0 means unknown.
-        round_trip_ms: quality.round_trip_ms.map_or(0, |ms| ms.max(1)),
-        unreached: false,
     }
 }

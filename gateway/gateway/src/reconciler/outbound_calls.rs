@@ -14,7 +14,7 @@ use sip::{
     OptionsPingId, OutboundRegistrationId, TimestampMs, TransportFlow,
 };
 
-use super::LegReconciler;
+use super::{LegReconciler, early_media::Ringback};
 use crate::egress_policy::uri_address;
 use crate::trunks::{
     OutboundCall, OutboundRoute, TrunkCallSlot, TrunkLimitError, TrunkMaintenanceRequest,
@@ -231,6 +231,9 @@ impl LegReconciler {
                 invite.progress_timeout_ms = Some(EMERGENCY_PROGRESS_MS);
             }
             leg.dtmf_mode = route.trunk.dtmf_mode;
+            let details = leg.details.get_or_insert_default();
+            details.trunk = Some(route.trunk.name.as_str().into());
+            details.ringback = Ringback::default();
             let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
             let attempt = OutboundCallAttempt {
                 call,

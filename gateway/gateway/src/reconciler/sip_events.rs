@@ -296,6 +296,7 @@ impl LegReconciler {
         let leg = self.insert_leg(key, id.tenant, acceptance, CallLegPhase::Offered);
         leg.trunk_slot = slot.ok().flatten();
         leg.is_agent_phone = !agent.is_empty();
+        leg.details.get_or_insert_default().ladder.push(now_ms, false, "INVITE", 0);
         let generation = leg.generation;
         self.apply_trunk_dtmf_mode(id);
         self.sample_trunk_peer(now_ms, id);
@@ -409,6 +410,7 @@ impl LegReconciler {
             self.log_error_response(status);
         }
         self.on_message_sent(flow, &bytes);
+        self.note_sip_message(true, &bytes);
         self.io.send(flow, bytes);
     }
 
@@ -437,6 +439,7 @@ impl LegReconciler {
     pub(super) fn connect_media(&mut self, id: LegId, media: &RemoteMedia) {
         if self.allows_media_to(id, media) {
             self.media.connect(key(id), self.remote_with_webrtc(id, media), self.egress.clone());
+            self.watch_audio(key(id));
         }
     }
 

@@ -65,6 +65,11 @@ impl SipConnection {
         }
     }
 
+    fn mark(&self, stream: &TcpStream) {
+        // This fails only for a connection that is already broken, which its first use shows.
+        let _ = self.config.dscp.mark(&stream.into());
+    }
+
     /// Opens and runs an outbound connection. Over TLS, the peer's certificate must match one of
     /// `names`.
     pub(super) async fn run_outbound(&self, names: &[String]) -> ConnectionCloseReason {
@@ -72,14 +77,20 @@ impl SipConnection {
         let limits = &self.config.limits;
         if transport != Transport::Tls {
             return match connect_tcp(remote, limits).await {
-                Ok(stream) => self.run(stream, false).await,
+                Ok(stream) => {
+                    self.mark(&stream);
+                    self.run(stream, false).await
+                }
                 Err(_) => ConnectionCloseReason::Unconnected,
             };
         }
 
         let Some(tls) = &self.config.tls else { return ConnectionCloseReason::Handshake };
         match connect_tls(tls, remote, names, limits).await {
-            Ok(stream) => self.run(stream, false).await,
+            Ok(stream) => {
+                self.mark(stream.get_ref().0);
+                self.run(stream, false).await
+            }
             Err(ConnectError::Tcp(_)) => ConnectionCloseReason::Unconnected,
             Err(error @ ConnectError::Tls { .. }) => {
                 // Any other address may be that of a person's phone.

@@ -13,6 +13,7 @@ mod config_sync;
 mod egress_policy;
 mod failover;
 mod leader_failures;
+mod leg_records;
 mod lost_phone_connections;
 mod mock_cluster;
 mod monitoring_and_lifecycle;

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Builds a trunk whose only SIP server is `peer`. Lower priorities are tried first.
-fn trunk(name: &str, peer: &SipPeer, priority: u32) -> v1::TrunkRoute {
+pub fn trunk(name: &str, peer: &SipPeer, priority: u32) -> v1::TrunkRoute {
     let host = peer.address.ip().to_string();
     let host = v1::TrunkHost { host, port: peer.address.port().into(), ..v1::TrunkHost::default() };
     v1::TrunkRoute {
@@ -23,7 +23,7 @@ fn trunk(name: &str, peer: &SipPeer, priority: u32) -> v1::TrunkRoute {
     }
 }
 
-fn dial(target: &str) -> LegInstruction {
+pub fn dial(target: &str) -> LegInstruction {
     LegInstruction::Dial(v1::DialOut {
         target: target.to_owned(),
         caller: "ann".into(),
@@ -153,7 +153,7 @@ async fn dialling_a_cluster_endpoint_is_blocked() {
 }
 
 /// Sends one RTP packet with 20 ms of a constant A-law value.
-async fn send_audio(peer: &SipPeer, to: u16, number: u16, octet: u8) {
+pub async fn send_audio(peer: &SipPeer, to: u16, number: u16, octet: u8) {
     let mut packet = vec![0x80, 8];
     packet.extend(number.to_be_bytes());
     packet.extend((u32::from(number) * 160).to_be_bytes());
@@ -164,7 +164,7 @@ async fn send_audio(peer: &SipPeer, to: u16, number: u16, octet: u8) {
 
 /// Asserts that audio flows from the peer `from` through the gateway to `peer`. It sends RTP
 /// packets filled with `octet` to the gateway's port `to` until one arrives.
-async fn expect_audio(peer: &SipPeer, from: &SipPeer, to: u16, octet: u8) {
+pub async fn expect_audio(peer: &SipPeer, from: &SipPeer, to: u16, octet: u8) {
     let mut packet = [0; 400];
     let listening = async {
         for number in u16::from(octet) * 256.. {

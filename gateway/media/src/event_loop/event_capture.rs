@@ -32,9 +32,7 @@ impl MediaEventLoop {
         let Some(leg) = self.leg_table.get_mut(index).map(|open_leg| &mut open_leg.leg) else {
             return;
         };
-        let party = leg.remote_party.as_ref();
-        let is_expected = party.is_some_and(|party| party.remote.direction.remote_sends());
-        if let Some(period_ms) = leg.rtp_activity.poll_missing(now_ms, is_expected)
+        if let Some(period_ms) = leg.poll_missing_audio(now_ms)
             && let Some(capture) = &mut leg.capture
         {
             self.capture.push_event(capture, now_ms, CapturedEventKind::MissingRtp, period_ms);

@@ -114,7 +114,7 @@ fn context() -> MediaThreadContext {
         wake_pending: Arc::default(),
         stop: Arc::default(),
         events: tokio::sync::mpsc::channel(1).0,
-        ports: Arc::new(RtpPortPool::new(Ipv4Addr::LOCALHOST.into(), 0..=0, 0)),
+        ports: Arc::new(RtpPortPool::new(Ipv4Addr::LOCALHOST.into(), 0..=0, 0, crate::Dscp::EF)),
         counters: Arc::default(),
         captured: Arc::default(),
         identity: Arc::clone(&IDENTITY),

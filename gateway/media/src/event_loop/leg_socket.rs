@@ -49,7 +49,7 @@ pub(super) fn send(
     };
     // Count the packet as sent in the RTCP statistics even if the send failed. It has used a
     // sequence number, so the remote party will report it as lost.
-    open_leg.leg.rtcp.sent(packet.len() - HEADER_BYTES);
+    open_leg.leg.rtcp.sent(u16::from_be_bytes([packet[2], packet[3]]), packet.len() - HEADER_BYTES);
     match sent {
         Ok(_) => counters.add(MediaCounter::PacketsSent, 1),
         Err(_) => counters.add(MediaCounter::SendErrors, 1),

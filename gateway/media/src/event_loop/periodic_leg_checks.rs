@@ -1,4 +1,4 @@
-//! Periodic checks of all legs: RTP timeouts, RTCP reports and keep-alives. They also hand over
+//! Periodic checks of all legs: RTP timeouts, audio quality, RTCP reports and keep-alives. They also hand over
 //! the audio of recorded calls.
 
 use std::sync::atomic::Ordering::Relaxed;
@@ -53,13 +53,14 @@ impl MediaEventLoop {
             if let Some(target) = open_leg.leg.poll_keep_alive(now_ms) {
                 send_keep_alive(open_leg, target, now_ms, &self.context.counters);
             }
-            if let Some(for_ms) = open_leg.leg.poll_rtp_timeout(now_ms, rtp_timeout_ms) {
-                let key = open_leg.leg.key;
-                self.emit_event(MediaEvent::RtpTimeout {
-                    key,
-                    for_ms: u32::try_from(for_ms).unwrap_or(u32::MAX),
-                });
-            }
+
+            let leg = &mut open_leg.leg;
+            let timeout = leg.poll_rtp_timeout(now_ms, rtp_timeout_ms).map(|for_ms| {
+                let for_ms = u32::try_from(for_ms).unwrap_or(u32::MAX);
+                MediaEvent::RtpTimeout { key: leg.key, for_ms }
+            });
+            let events = [timeout, leg.poll_watch(now_ms), leg.poll_impairment(clock)];
+            events.into_iter().flatten().for_each(|event| self.emit_event(event));
         }
         self.capture.hand_over(now_ms, has_recorded_legs);
         self.context.counters.transcoded_legs.store(self.leg_table.transcoded_legs(), Relaxed);

@@ -19,7 +19,8 @@ impl MediaEventLoop {
         let tone = self.detect_dtmf(now_ms, index, received);
         self.capture_audio(now_ms, index, received);
 
-        let (mut number, mut is_decoded) = (0, false);
+        let mut number = 0;
+        let mut is_decoded = false;
         while let Some(subscriber) = self.leg_table.subscriber(index, number) {
             number += 1;
             match self.output_mode_of_listener(subscriber) {

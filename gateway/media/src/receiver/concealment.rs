@@ -61,7 +61,8 @@ impl Concealer {
     }
 
     fn remember(&mut self, samples: &[i16]) {
-        let (length, added) = (self.history.len(), samples.len().min(self.history.len()));
+        let length = self.history.len();
+        let added = samples.len().min(length);
         self.history.copy_within(added.., 0);
         self.history[length - added..].copy_from_slice(&samples[samples.len() - added..]);
     }
@@ -69,7 +70,8 @@ impl Concealer {
 
 impl Hole {
     fn after(history: &[i16], samples_per_ms: usize) -> Hole {
-        let (end, compared) = (history.len(), COMPARED_MS * samples_per_ms);
+        let end = history.len();
+        let compared = COMPARED_MS * samples_per_ms;
         let lengths = PERIOD_MS.start() * samples_per_ms..=PERIOD_MS.end() * samples_per_ms;
         let earlier = |length| &history[end - compared - length..end - length];
         let length = most_similar(&history[end - compared..], lengths, earlier);

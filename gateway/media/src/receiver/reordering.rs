@@ -171,7 +171,8 @@ impl Stream {
 
     /// Gives up the next packet, if the timestamps show that the hole is audio of the usual length.
     fn take_lost(&mut self) -> Option<OrderedAudio> {
-        let (tone, following) = (self.last_audio?, self.held.front()?.audio.as_ref()?);
+        let tone = self.last_audio?;
+        let following = self.held.front()?.audio.as_ref()?;
         let missing = u32::from(following.header.sequence.wrapping_sub(self.next_sequence));
         let packet_ms = self.packet_samples / SAMPLES_PER_MS as u32;
         let span = following.header.timestamp.wrapping_sub(self.last_timestamp);
@@ -181,8 +182,8 @@ impl Stream {
             return None;
         }
 
-        let (sequence, timestamp) =
-            (self.next_sequence, self.last_timestamp.wrapping_add(self.packet_samples));
+        let sequence = self.next_sequence;
+        let timestamp = self.last_timestamp.wrapping_add(self.packet_samples);
         let packet = AudioPacket {
             header: RtpHeader { marker: false, sequence, timestamp, ..following.header },
             codec: following.codec,

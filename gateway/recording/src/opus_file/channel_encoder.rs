@@ -1,6 +1,6 @@
 //! Encodes one channel as a mono Opus stream, in the mode that suits its sample rate.
 //!
-//! Narrowband audio uses the CELT mode, which needs a third of SILK's CPU time for a slightly higher
+//! Narrowband audio uses the CELT mode, which needs a third of SILK's CPU time for a higher
 //! bit rate. Wideband audio stays with SILK, because CELT would need a much higher one. Opus names
 //! the mode in each packet, and decoders reset their state when it changes (RFC 6716 4.5.2), so a
 //! new encoder can take over at any frame.
@@ -29,7 +29,7 @@ struct Mode {
 const CELT: Mode = Mode {
     rate_hz: NARROW_RATE_HZ,
     application: Application::RestrictedLowDelay,
-    bits_per_second: 24_000,
+    bits_per_second: 29_000,
     complexity: 0,
     settling_frames: 2,
 };

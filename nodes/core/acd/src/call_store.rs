@@ -253,6 +253,8 @@ impl CallStore {
             origin: None,
             dialled_by: None,
             connection: None,
+            failovers: 0,
+            quality: None,
         };
         self.insert_leg(key, leg, legs_max)
     }

@@ -53,8 +53,11 @@ pub(crate) use whispers::{accept_offer, queue_whisper, whispering_leg};
 use std::sync::Arc;
 
 use cluster_version::Feature;
+use core_types::v1::EndLeg;
 
-use crate::call_store::{CallAttributes, CallState, DesiredLegState, PromptKind, ReleaseReason};
+use crate::call_store::{
+    Call, CallAttributes, CallLeg, CallState, DesiredLegState, PromptKind, ReleaseReason,
+};
 use crate::commands::{CommandAccepted, CommandReply};
 use crate::config_document::AnswerMode;
 use crate::context::Context;
@@ -332,6 +335,35 @@ fn reject_agent_call(cx: &mut Context<impl CallHooks>, key: CallKey, reason: &st
         call_legs::set_caller_leg_state(cx, key, busy);
     }
     end_call(cx, key, CallOutcome::Refused, "system", ReleaseReason::NotTaken);
+}
+
+/// Tells an agent's phone why the call that it has dialled failed, if `end` has just made it fail. An
+/// agent must be able to tell a wrong number and a blocked caller ID from a busy line.
+pub(crate) fn pass_on_refusal(cx: &mut Context, key: CallKey, end: &EndLeg) {
+    let is_rejected = |leg: &CallLeg| {
+        matches!(leg.desired, DesiredLegState::Released { release: ReleaseReason::NotTaken, .. })
+            && !leg.answered
+    };
+    let is_agent_call =
+        |call: &Call| call.placed_by.is_some() && call.caller_leg().is_some_and(is_rejected);
+    if !Feature::LegRecords.is_enabled(cx.cluster_version)
+        || !cx.calls.get(key).is_some_and(is_agent_call)
+    {
+        return;
+    }
+
+    // Statuses such as 401 or 420 would make a phone repeat the call. A 503 may be the gateway's own.
+    let status = match (end.sip_status, end.q850_cause) {
+        (_, 1 | 22) | (404 | 410 | 604, _) => 404,
+        (_, 28) | (484, _) => 484,
+        (_, 17) | (486 | 503 | 600, _) => return,
+        (status @ (403 | 603 | 607 | 608), _) => status as u16,
+        (402 | 428 | 433 | 436..=438, _) => 403,
+        (400..=407 | 409..=479 | 481..=483 | 485 | 488..=599 | 606, _) => 502,
+        _ => return,
+    };
+    let refused = DesiredLegState::Released { release: ReleaseReason::FarEndRefused, status };
+    call_legs::set_caller_leg_state(cx, key, refused);
 }
 
 /// Answers the phone, plays a success or failure prompt, and then hangs up.

@@ -21,7 +21,7 @@ use crate::gateway_store::Gateway;
 use crate::parts::Parts;
 use crate::slab_table::{CallKey, GatewayKey};
 use crate::state_machine_output::CallOutcome;
-use crate::{Name, agents, calls, ivr, queues};
+use crate::{Name, agents, calls, ivr, leg_records, queues};
 use gateway_failover::{adopt_orphaned_calls, fail_over_calls};
 
 pub(crate) fn attach_gateway(
@@ -141,6 +141,7 @@ pub(crate) fn report_gateway_crash(
     if cx.calls[key].is_ended() {
         cx.calls.remove(key);
     } else {
+        leg_records::record_gateway_failure(cx, key);
         calls::end_call(cx, key, CallOutcome::Failed, "system", ReleaseReason::Failed);
     }
     Ok(CommandAccepted)
@@ -186,6 +187,7 @@ fn fail_gateway_call(cx: &mut Context<Parts>, key: CallKey) {
 /// Fails a call and removes it at once, because no gateway is left to hang up its legs.
 fn discard_call(cx: &mut Context<Parts>, key: CallKey) {
     if !cx.calls[key].is_ended() {
+        leg_records::record_gateway_failure(cx, key);
         calls::end_call(cx, key, CallOutcome::Failed, "system", ReleaseReason::Failed);
     }
     if cx.calls.get(key).is_some() {

@@ -11,8 +11,8 @@ use core_types::v1::{
 };
 
 use crate::call_store::{
-    AudioMix, CALLER_LEG, Call, CallLeg, CallState, DesiredLegState, DialDetails, PhoneRingTarget,
-    PromptKind, TransferKind,
+    AudioMix, CALLER_LEG, Call, CallLeg, CallState, ConnectedParty, DesiredLegState, DialDetails,
+    PhoneRingTarget, PromptKind, TransferKind,
 };
 use crate::config_document::{AnswerMode, Presentation};
 use crate::context::Context;
@@ -214,6 +214,21 @@ fn hear_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, mix: &AudioMix) -
             call,
             leg,
         ),
+        media_timeout_seconds: media_timeout_seconds(cx, call, leg),
+    }
+}
+
+/// Returns the media timeout of a leg, or 0. Only an agent has one, and only while talking to a caller who can
+/// return to a queue.
+fn media_timeout_seconds(cx: &Context, call: &Call, leg: &CallLeg) -> u32 {
+    let CallState::Talking(conversation) = &call.state else { return 0 };
+    let is_agent =
+        conversation.leg == leg.number() && matches!(conversation.party, ConnectedParty::Agent(_));
+    let is_talking = conversation.held_since.is_none() && conversation.consultation.is_none();
+    if is_agent && is_talking && call.queue().is_some() {
+        cx.centre.media_timeout_seconds
+    } else {
+        0
     }
 }
 

@@ -82,6 +82,7 @@ mod invariant_checks;
 mod invariants;
 mod ivr;
 mod leg_orders;
+mod leg_records;
 mod legacy_json_config;
 mod monitoring;
 mod parts;

@@ -6,6 +6,7 @@
 //! itself (ADR 0114).
 
 mod call_phases;
+mod leg_spans;
 mod trace_spans;
 
 use std::{
@@ -144,6 +145,9 @@ impl CallTraceBuffer {
             match &record.kind {
                 Some(record::Kind::Call(call)) => {
                     state.ended(now_us, shard, TenantName::new(&record.tenant), call)
+                }
+                Some(record::Kind::Sound(leg)) if leg.sound.is_some_and(|it| it.is_poor()) => {
+                    state.calls.get_mut(&leg.call).into_iter().for_each(|it| it.sampled = true);
                 }
                 Some(record::Kind::CampaignAttempt(attempt))
                     if attempt.stage() != AttemptStage::Ended =>
@@ -290,7 +294,9 @@ impl TraceBufferState {
 /// Returns whether a call counts as an error. A campaign's attempt that nobody answers has the
 /// outcome `refused` too, but is none.
 fn has_failed(call: &CallRecord, is_attempt: bool) -> bool {
-    call.outcome() == CallOutcome::Failed || (call.outcome() == CallOutcome::Refused && !is_attempt)
+    call.outcome() == CallOutcome::Failed
+        || call.drop_cause != 0
+        || (call.outcome() == CallOutcome::Refused && !is_attempt)
 }
 
 impl CallTraceEvent {

@@ -39,6 +39,16 @@ export const qualityProblemLabels = defineMessages({
   disconnected: ['Connection lost. Reconnecting…', 'Verbindung unterbrochen. Sie wird wiederhergestellt …', 'Связь прервана. Идёт переподключение…'],
   silentMicrophone: ['No audio from your microphone.', 'Ihr Mikrofon liefert kein Signal.', 'Нет сигнала с микрофона.'],
   packetLoss: ['Poor audio quality: packet loss.', 'Schlechte Sprachqualität: Paketverlust.', 'Плохое качество связи: потеря пакетов.'],
+  ownNetwork: [
+    'Poor audio quality: packet loss on your network. Use a cable, or move closer to the router.',
+    'Schlechte Sprachqualität: Paketverlust in Ihrem Netzwerk. Nutzen Sie ein Kabel, oder gehen Sie näher zum Router.',
+    'Плохое качество связи: потеря пакетов в вашей сети. Подключитесь кабелем или подойдите ближе к роутеру.',
+  ],
+  otherNetwork: [
+    'Poor audio quality: packet loss on the other party’s line.',
+    'Schlechte Sprachqualität: Paketverlust auf der Leitung der Gegenseite.',
+    'Плохое качество связи: потеря пакетов на линии собеседника.',
+  ],
   jitter: ['Poor audio quality: jitter.', 'Schlechte Sprachqualität: Jitter.', 'Плохое качество связи: джиттер.'],
   highLatency: ['Poor audio quality: high latency.', 'Schlechte Sprachqualität: hohe Latenz.', 'Плохое качество связи: большая задержка.'],
 });

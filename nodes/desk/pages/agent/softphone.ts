@@ -14,6 +14,9 @@ const t = defineMessages({
   noAnswer: ['No answer.', 'Keine Antwort.', 'Нет ответа.'],
   unknownNumber: ['This number does not exist.', 'Diese Rufnummer ist nicht vergeben.', 'Номер не существует.'],
   forbidden: ['You do not have permission to call this number.', 'Sie sind nicht berechtigt, diese Nummer anzurufen.', 'У вас нет прав для звонка на этот номер.'],
+  declined: ['The call was declined.', 'Der Anruf wurde abgelehnt.', 'Вызов отклонён.'],
+  callerIdBlocked: ['The call was blocked as unwanted. Your caller ID may be on a spam list.', 'Der Anruf wurde als unerwünscht gesperrt. Ihre Rufnummer steht vielleicht auf einer Spam-Liste.', 'Вызов заблокирован как нежелательный. Возможно, ваш номер попал в спам-список.'],
+  carrierRefused: ['The carrier did not accept the call.', 'Der Netzbetreiber hat den Anruf nicht angenommen.', 'Оператор связи не принял вызов.'],
   callFailed: ['The call failed.', 'Der Anruf ist fehlgeschlagen.', 'Не удалось выполнить звонок.'],
 });
 
@@ -22,7 +25,8 @@ const GATEWAY_URLS = document.querySelector('meta[name="phones"]')?.getAttribute
 
 /** The reason shown for a failed call, by SIP status code (RFC 3261 section 21). */
 const FAILURE_REASONS: Record<number, string> = {
-  403: t.forbidden, 404: t.unknownNumber, 484: t.unknownNumber, 604: t.unknownNumber, 408: t.noAnswer, 480: t.noAnswer, 486: t.busy, 600: t.busy, 603: t.busy,
+  403: t.forbidden, 404: t.unknownNumber, 484: t.unknownNumber, 604: t.unknownNumber, 408: t.noAnswer, 480: t.noAnswer, 486: t.busy, 600: t.busy,
+  603: t.declined, 607: t.callerIdBlocked, 608: t.callerIdBlocked, 502: t.carrierRefused,
 };
 
 /** Returns the storage key that records that an agent uses an external phone. */

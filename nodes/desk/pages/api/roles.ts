@@ -119,6 +119,8 @@ export const METHOD_ROLES = {
   'History/GetContactReport': 'agent viewer supervisor operator admin',
   'History/GetPerformanceReport': 'agent viewer supervisor operator admin',
   'History/ListMissedRecordings': 'supervisor operator auditor admin',
+  'History/GetCallQualityReport': 'viewer supervisor operator auditor admin',
+  'History/ListProblemCalls': 'viewer supervisor operator auditor admin',
   'History/GetAgentReport': 'viewer supervisor operator auditor admin',
   'Messages/ListMessages': 'agent viewer supervisor operator admin',
   'Messages/Change': 'agent supervisor admin',

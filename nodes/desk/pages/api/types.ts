@@ -115,6 +115,8 @@ export interface Methods {
   'History/GetContactReport': [GetContactReportRequest, ContactReport];
   'History/GetPerformanceReport': [GetPerformanceReportRequest, PerformanceReport];
   'History/ListMissedRecordings': [ListMissedRecordingsRequest, ListMissedRecordingsResponse];
+  'History/GetCallQualityReport': [GetCallQualityReportRequest, CallQualityReport];
+  'History/ListProblemCalls': [ListProblemCallsRequest, ListProblemCallsResponse];
   'History/GetAgentReport': [GetAgentReportRequest, AgentReport];
   'Messages/ListMessages': [ListVoicemailsRequest, VoicemailList];
   'Messages/Change': [ChangeVoicemailRequest, VoicemailInfo];
@@ -747,6 +749,23 @@ export interface CallInfo {
   direction: string;
 }
 
+export interface CallLegRecord {
+  number: number;
+  call_started_at_ms: number;
+  role: LegRole;
+  agent: string;
+  team: string;
+  trunk: string;
+  codec: string;
+  answered: boolean;
+  end_cause: EndCause;
+  sip_status: number;
+  q850_cause: number;
+  drop_cause: DropCause;
+  failovers: number;
+  sip_messages: SipLadderStep[];
+}
+
 export interface CallList {
   calls: CallInfo[];
   refused: RefusedCall[];
@@ -764,6 +783,24 @@ export interface CallPart {
   hold_ms: number;
   ring_ms: number;
   team: string;
+}
+
+export interface CallQualityReport {
+  rows: CallQualityRow[];
+}
+
+export interface CallQualityRow {
+  name: string;
+  legs: number | string;
+  mos?: number;
+  poor: number;
+  dropped: number;
+  failed: number;
+  received_loss?: number;
+  received_late?: number;
+  sent_loss?: number;
+  no_audio_ms: number;
+  round_trip_ms: number;
 }
 
 export interface CallRecord {
@@ -800,6 +837,7 @@ export interface CallRecord {
   segments_omitted: number;
   recording_missed_reason: string;
   notices: string[];
+  drop_cause: DropCause;
 }
 
 export interface CallRecording {
@@ -1118,6 +1156,7 @@ export interface Centre {
   calls_out_deny: string[];
   external_call_minutes_max: number;
   external_parties_max: number;
+  media_timeout_seconds: number;
   site: string;
   hops_max: number;
   target_ring_seconds: number;
@@ -1412,6 +1451,7 @@ export interface Command {
   repair_time?: RepairTime;
   report_emergency_call?: ReportEmergencyCall;
   report_dropped_headers?: ReportDroppedHeaders;
+  report_leg_quality?: ReportLegQuality;
 }
 
 export interface CommandCompleted {
@@ -1506,6 +1546,28 @@ export interface ContactImportRow {
   data: { [key: string]: string };
 }
 
+export interface ContactLeg {
+  leg: number;
+  role: string;
+  agent: string;
+  trunk: string;
+  codec: string;
+  answered: boolean;
+  ended_at_ms: number;
+  ended_by: string;
+  end_cause: string;
+  sip_status: number;
+  q850_cause: number;
+  drop_cause: string;
+  failovers: number;
+  problem: string;
+  measured_ms: number;
+  round_trip_ms: number;
+  received?: LegAudio;
+  sent?: LegAudio;
+  sip_messages: LegSipMessage[];
+}
+
 export interface ContactRecord {
   contact_id: number;
   call_id: string;
@@ -1520,6 +1582,7 @@ export interface ContactRecord {
   outcome: string;
   result: string;
   ended_by: string;
+  drop_cause: string;
   started_at_ms: number;
   answered_at_ms: number;
   ended_at_ms: number;
@@ -1534,6 +1597,7 @@ export interface ContactRecord {
   disposition: string;
   notes: string;
   segments: ContactSegment[];
+  legs: ContactLeg[];
   dispositions: ContactDisposition[];
   script_answers: ScriptAnswer[];
   surveys: ContactSurvey[];
@@ -2327,6 +2391,8 @@ export interface DrainGatewayRequest {
   force: boolean;
 }
 
+export type DropCause = 'DROP_CAUSE_UNSPECIFIED' | 'DROP_CAUSE_MEDIA_TIMEOUT' | 'DROP_CAUSE_MEDIA_FAILED' | 'DROP_CAUSE_NO_RESPONSE' | 'DROP_CAUSE_NETWORK_ERROR' | 'DROP_CAUSE_FAILOVER_FAILED' | 'DROP_CAUSE_GATEWAY_FAILED';
+
 export interface DtmfCount {
   key: string;
   count: number;
@@ -2395,6 +2461,7 @@ export interface EndLeg {
   q850_cause: number;
   trunk_refusal: TrunkRefusal;
   is_handed_back: boolean;
+  report?: LegReport;
 }
 
 export interface EndLogInRequest {
@@ -2853,6 +2920,14 @@ export interface GetCallCardRequest {
   call: string;
 }
 
+export interface GetCallQualityReportRequest {
+  group_by: string;
+  from: string;
+  until: string;
+  date: string;
+  limit: number;
+}
+
 export interface GetCallRequest {
   call: string;
 }
@@ -3267,6 +3342,18 @@ export interface KeyAction {
   action?: Action;
 }
 
+export interface LegAudio {
+  packets: number;
+  lost?: number;
+  late: number;
+  jitter_ms?: number;
+  mos?: number;
+  worst_mos?: number;
+  worst_at_ms: number;
+  no_audio_ms: number;
+  poor: boolean;
+}
+
 export interface LegInfo {
   leg: number;
   party: string;
@@ -3281,6 +3368,24 @@ export interface LegMediaQuality {
   sent?: RtpStatistics;
   round_trip_ms: number;
   unreached: boolean;
+  measured_ms: number;
+}
+
+export interface LegReport {
+  trunk: string;
+  codec: string;
+  drop_cause: DropCause;
+  sip_messages: SipLadderStep[];
+}
+
+export type LegRole = 'LEG_ROLE_UNSPECIFIED' | 'LEG_ROLE_CUSTOMER' | 'LEG_ROLE_AGENT' | 'LEG_ROLE_SUPERVISOR' | 'LEG_ROLE_EXTERNAL';
+
+export interface LegSipMessage {
+  at_ms: number;
+  sent: boolean;
+  method: string;
+  status: number;
+  times: number;
 }
 
 export interface LegalHoldList {
@@ -3479,6 +3584,22 @@ export interface ListOpenConversationsResponse {
   conversations: OpenConversation[];
   next_page_token: string;
   total: number;
+}
+
+export interface ListProblemCallsRequest {
+  problem: string;
+  agent: string;
+  trunk: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface ListProblemCallsResponse {
+  calls: ProblemCall[];
+  next_page_token: string;
 }
 
 export interface ListPromptsReply {
@@ -3698,6 +3819,7 @@ export interface MediaQualityRecord {
   call: number | string;
   party: string;
   sound?: LegMediaQuality;
+  leg?: CallLegRecord;
 }
 
 export interface Membership {
@@ -3999,6 +4121,25 @@ export type PreviewDecision = 'PREVIEW_DECISION_UNSPECIFIED' | 'PREVIEW_DECISION
 export interface PreviewSpeechRequest {
   text: string;
   language: string;
+}
+
+export interface ProblemCall {
+  ended_at_ms: number;
+  call_id: string;
+  problem: string;
+  role: string;
+  agent: string;
+  trunk: string;
+  drop_cause: string;
+  sip_status: number;
+  q850_cause: number;
+  mos?: number;
+  no_audio_ms: number;
+  caller: string;
+  number: string;
+  contact_id: number;
+  leg: number;
+  end_cause: string;
 }
 
 export type ProgressiveMode = 'PROGRESSIVE_MODE_UNSPECIFIED' | 'PROGRESSIVE_MODE_CUMULATIVE' | 'PROGRESSIVE_MODE_REPLACE';
@@ -4562,6 +4703,13 @@ export interface ReportHttpLookup {
   values: CallVariable[];
 }
 
+export interface ReportLegQuality {
+  call: number | string;
+  leg: number;
+  owner_epoch: number;
+  quality?: LegMediaQuality;
+}
+
 export interface ReportList {
   mails: ReportMail[];
 }
@@ -4725,6 +4873,11 @@ export interface RtpStatistics {
   told: boolean;
   lost: number;
   jitter_ms: number;
+  late: number;
+  mos_x100: number;
+  worst_mos_x100: number;
+  worst_at_ms: number;
+  no_audio_ms: number;
 }
 
 export type SamplingDirection = 'SAMPLING_DIRECTION_UNSPECIFIED' | 'SAMPLING_DIRECTION_INBOUND' | 'SAMPLING_DIRECTION_OUTBOUND' | 'SAMPLING_DIRECTION_INTERNAL';
@@ -5187,6 +5340,14 @@ export interface SimulatedInterval {
   service_level?: number;
   abandonment_rate?: number;
   asa_seconds?: number;
+}
+
+export interface SipLadderStep {
+  at_ms: number;
+  sent: boolean;
+  method: string;
+  status: number;
+  times: number;
 }
 
 export interface SipMessage {

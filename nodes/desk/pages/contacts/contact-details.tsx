@@ -1,4 +1,4 @@
-// The page of one ended contact: its recording, transcript, timeline, details, dispositions, script answers, text messages and evaluations.
+// The page of one ended contact: its recording, legs, transcript, timeline, details, dispositions, script answers, text messages and evaluations.
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ApiError, can, decimalCallId, rpc } from '../api/client.ts';
@@ -26,6 +26,7 @@ import { channelOf } from './channel-choice.ts';
 import { callerName } from './contact-list.tsx';
 import { ContactTranscript } from './contact-transcript.tsx';
 import { isGenerated } from './demo-notice.tsx';
+import { LegsCard } from './legs-card.tsx';
 import { directions, t } from './messages.ts';
 import { useCallPlayback } from './playback.ts';
 import { RecordingCard } from './recording-card.tsx';
@@ -83,6 +84,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
     <div class="contacts-columns">
       <div class="stack">
         {isGenerated(contact) ? <p class="info-box" role="note">{t.generatedCall}</p> : <RecordingCard call={call} />}
+        <LegsCard contact={contact} />
         <TranscriptCards call={call} highlights={hit.highlights} />
         <ContactTimeline contact={contact} call={call} />
         {can(session, 'Quality/ListEvaluations') && <ContactEvaluations contact={contact} />}

@@ -17,8 +17,8 @@ const T2_MS = 4_000;
 const UPDATE_RETRY_MS = 3_000;
 /** How long to wait before sending an offer, because a gateway sends its own offer after a failover. */
 const REMOTE_OFFER_WAIT_MS = 1_000;
-/** The text in the Reason header of a gateway that hangs up because ICE or DTLS failed. */
-const NO_MEDIA_REASON = 'media did not connect';
+/** The texts in the Reason header of a gateway that hangs up because ICE or DTLS failed, or the audio has died. */
+const NO_MEDIA_REASON = /media did not connect|media timeout/;
 
 export class Call {
   /** @type {'ringing' | 'calling' | 'talking' | 'ended'} */
@@ -178,7 +178,7 @@ export class Call {
     this.#dialog.theirs = cseq;
     if (rejectUnsupported(transaction)) return;
     if (method !== 'INVITE') transaction.respond(200, 'OK', this.#contactHeaders);
-    if (method === 'BYE' && request.get('reason').includes(NO_MEDIA_REASON)) this.#diagnoseMedia();
+    if (method === 'BYE' && NO_MEDIA_REASON.test(request.get('reason'))) this.#diagnoseMedia();
     if (method === 'BYE') this.terminate();
     if (method !== 'INVITE') return;
     if (this.#negotiating || this.state === 'ringing') return transaction.respond(491, 'Request pending');

@@ -1,5 +1,6 @@
 // Decides from a call's statistics (W3C webrtc-stats) whether the network is too poor for G.711, so that the phone should ask for Opus.
 
+import { LossOrigin } from './loss-origin.js';
 import { JITTER_SECONDS_MAX, LOSS_RATIO_MAX, ROUND_TRIP_SECONDS_MAX, findReport } from './quality.js';
 
 /** The consecutive bad polls that make a network poor. They span two of the gateway's RTCP reports, so that one burst is not enough. */
@@ -17,6 +18,7 @@ export class NetworkRating {
   #polls = 0;
   #goodPollsNeeded = GOOD_POLLS_MIN;
   #previous = { id: '', packetsLost: 0, packetsReceived: 0 };
+  #loss = new LossOrigin();
 
   /** Evaluates one poll of a call's statistics. @param {any[]} stats */
   update(stats) {
@@ -36,6 +38,7 @@ export class NetworkRating {
   /** Returns the worst value as a multiple of its threshold, or undefined if the poll measured nothing. @param {any[]} stats */
   #severity(stats) {
     const { id = '', packetsLost = 0, packetsReceived = 0 } = findReport(stats, 'inbound-rtp');
+    this.#loss.update({ id, packetsLost, packetsReceived }, findReport(stats, 'remote-outbound-rtp'));
     const previous = this.#previous;
     this.#previous = { id, packetsLost, packetsReceived };
     const [lost, received] = [packetsLost - previous.packetsLost, packetsReceived - previous.packetsReceived];
@@ -44,8 +47,10 @@ export class NetworkRating {
     // Only the gateway's report of jitter counts, because the jitter of the audio that it relays includes the other party's.
     const { fractionLost = 0, jitter = 0, roundTripTime = 0 } = findReport(stats, 'remote-inbound-rtp');
     const { currentRoundTripTime = 0 } = findReport(stats, 'candidate-pair');
+    // Opus cannot repair what the other party's network has lost.
+    const ownLoss = this.#loss.origin === 'own' ? lost / (Math.max(lost, 0) + received) : 0;
     return Math.max(
-      Math.max(fractionLost, lost / (Math.max(lost, 0) + received)) / LOSS_RATIO_MAX,
+      Math.max(fractionLost, ownLoss) / LOSS_RATIO_MAX,
       jitter / JITTER_SECONDS_MAX,
       Math.max(roundTripTime, currentRoundTripTime) / ROUND_TRIP_SECONDS_MAX,
     );

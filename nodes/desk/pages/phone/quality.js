@@ -1,5 +1,7 @@
 // Detects audio quality problems from a call's connection statistics (W3C webrtc-stats).
 
+import { LossOrigin } from './loss-origin.js';
+
 /** @import { QualityProblem } from './types.d.ts' */
 
 /** The number of polls over which quality is evaluated. */
@@ -13,6 +15,8 @@ export const JITTER_SECONDS_MAX = 0.05;
 /** The round-trip time in seconds above which people start to talk over each other. */
 export const ROUND_TRIP_SECONDS_MAX = 0.4;
 
+const LOSS_PROBLEMS = /** @type {const} */ ({ own: 'ownNetwork', other: 'otherNetwork', unknown: 'packetLoss' });
+
 /** Returns the report of a type for the audio stream or its connection, or an empty object. @param {any[]} stats @param {string} type */
 export const findReport = (stats, type) => stats.find((report) => report.type === type && (report.kind === 'audio' || report.nominated)) ?? {};
 
@@ -21,6 +25,7 @@ export class QualityMonitor {
   #polls = [];
   #energy = -1;
   #silentPolls = 0;
+  #loss = new LossOrigin();
 
   /**
    * Evaluates one poll of the statistics.
@@ -39,8 +44,11 @@ export class QualityMonitor {
       .map((count) => count || 0);
     this.#polls = [...this.#polls, counters].slice(-WINDOW_POLLS);
     const [lost = 0, received = 0, concealed = 0, played = 0] = counters.map((count, index) => count - (this.#polls[0]?.[index] ?? 0));
+    this.#loss.update(inbound, findReport(stats, 'remote-outbound-rtp'));
+
     if (this.#silentPolls >= SILENT_POLLS) return 'silentMicrophone';
-    if (lost > (lost + received) * LOSS_RATIO_MAX || remoteInbound.fractionLost > LOSS_RATIO_MAX) return 'packetLoss';
+    if (remoteInbound.fractionLost > LOSS_RATIO_MAX) return 'ownNetwork';
+    if (lost > (lost + received) * LOSS_RATIO_MAX) return LOSS_PROBLEMS[this.#loss.origin];
     if (received > 0 && (inbound.jitter > JITTER_SECONDS_MAX || concealed > played * LOSS_RATIO_MAX)) return 'jitter';
     return remoteInbound.roundTripTime > ROUND_TRIP_SECONDS_MAX || findReport(stats, 'candidate-pair').currentRoundTripTime > ROUND_TRIP_SECONDS_MAX
       ? 'highLatency' : '';

@@ -35,6 +35,7 @@ export class RtcSession {
     this.#connection.onconnectionstatechange = () => {
       if (this.hasConnected || this.#connection.connectionState !== 'connected') return;
       this.hasConnected = true;
+      this.#requestDscp();
       this.#startPlayback?.();
       this.#previous?.close();
     };
@@ -123,6 +124,15 @@ export class RtcSession {
     this.#previous?.close();
     this.#connection.ontrack = null;
     this.#connection.close();
+  }
+
+  /** Asks the browser to mark its audio as expedited forwarding (RFC 8837). Not every browser and system does. */
+  #requestDscp() {
+    const sender = this.#connection.getSenders()[0];
+    const parameters = sender?.getParameters();
+    if (!sender || !parameters) return;
+    for (const encoding of parameters.encodings) encoding.networkPriority = 'high';
+    sender.setParameters(parameters).catch(() => undefined);
   }
 
   async #createLocalDescription() {

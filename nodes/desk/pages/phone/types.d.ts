@@ -130,7 +130,7 @@ export interface DeviceSelection {
 export type Tone = [number, ...[hertz: number, seconds: number][]];
 
 /** A call's audio quality problem, or an empty string if there is none. */
-export type QualityProblem = '' | 'disconnected' | 'silentMicrophone' | 'packetLoss' | 'jitter' | 'highLatency';
+export type QualityProblem = '' | 'disconnected' | 'silentMicrophone' | 'packetLoss' | 'ownNetwork' | 'otherNetwork' | 'jitter' | 'highLatency';
 
 /** The reason why a call's media is not connected, or an empty string if it has not failed. */
 export type MediaFailure = '' | 'noTurn' | 'turnUnreachable' | 'relayBlocked' | 'firefoxLoopback' | 'lost';

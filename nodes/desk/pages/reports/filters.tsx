@@ -46,7 +46,7 @@ export interface Filters {
 /** The tabs that have filters, each with the period that it shows unless the URL has one. */
 export const DEFAULT_PERIODS = {
   performance: '4-weeks-to-date', overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date', agents: 'this-week', counts: 'today',
-  categories: '4-weeks-to-date', 'unmatched-speech': '4-weeks-to-date',
+  categories: '4-weeks-to-date', 'unmatched-speech': '4-weeks-to-date', 'call-quality': 'this-week',
 } satisfies Record<string, Preset>;
 
 /** The reports that can count chat, SMS and e-mail. The others are about phone numbers, IVR flows or speech. */

@@ -10,6 +10,7 @@ export const tabTitles = defineMessages({
   counts: ['Dispositions, breaks and IVR', 'Ergebniscodes, Pausen und IVR', 'Результаты, перерывы и IVR'],
   categories: ['Categories', 'Kategorien', 'Категории'],
   'unmatched-speech': ['Unmatched speech', 'Nicht zugeordnete Äußerungen', 'Фразы без совпадений'],
+  'call-quality': ['Call quality', 'Verbindungsqualität', 'Качество связи'],
   saved: ['Saved', 'Gespeichert', 'Сохранённые'],
   scheduled: ['Scheduled', 'Geplant', 'По расписанию'],
 });
@@ -39,6 +40,11 @@ export const tabPurposes = defineMessages({
     'Какие результаты и причины перерывов выбирают операторы и где абоненты покидают IVR?',
   ],
   categories: ['What do callers talk about? Transcribed calls by category.', 'Worüber sprechen Anrufer? Transkribierte Anrufe nach Kategorie.', 'О чём говорят абоненты? Расшифрованные звонки по категориям.'],
+  'call-quality': [
+    'Whose network is bad, and why were calls dropped? Audio quality by agent and trunk.',
+    'Wessen Netzwerk ist schlecht, und warum brachen Anrufe ab? Sprachqualität nach Agent und Trunk.',
+    'У кого плохая сеть и почему обрывались звонки? Качество связи по операторам и транкам.',
+  ],
   'unmatched-speech': ['What did the IVR not understand?', 'Was hat das IVR nicht verstanden?', 'Что не понял IVR?'],
 });
 

@@ -8,6 +8,7 @@ import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { common } from '../ui/messages.ts';
 import { AgentActivityReport } from './agent-activity.tsx';
+import { CallQuality } from './call-quality.tsx';
 import { Counts } from './counts.tsx';
 import { CHANNEL_TABS, DEFAULT_PERIODS } from './filters.tsx';
 import { HeatMap } from './heat-map.tsx';
@@ -23,7 +24,7 @@ type Tab = keyof typeof tabTitles;
 
 const PAGES: Record<Tab, ComponentType> = {
   performance: Performance, overview: Overview, statistics: StatisticsReport, 'heat-map': HeatMap, agents: AgentActivityReport, counts: Counts,
-  categories: CategoryReport, 'unmatched-speech': UnmatchedSpeechReport, saved: SavedReports, scheduled: ScheduledReports,
+  categories: CategoryReport, 'unmatched-speech': UnmatchedSpeechReport, 'call-quality': CallQuality, saved: SavedReports, scheduled: ScheduledReports,
 };
 
 /** The reports that include the demo's generated calls. */
@@ -43,6 +44,7 @@ export default function ReportsPage(): VNode {
     counts: can(session, 'Admin/GetTallies'),
     categories: can(session, 'Transcripts/GetCategoryReport'),
     'unmatched-speech': can(session, 'Transcripts/GetUnmatchedSpeechReport'),
+    'call-quality': can(session, 'History/GetCallQualityReport'),
     // Scheduled reports cover the whole tenant, so supervisors of teams may not see them.
     scheduled: can(session, 'Admin/ListReports') && !session.supervised_teams.length,
   };

@@ -2,17 +2,18 @@
 //! prints. `record_descriptions` has their text form.
 
 mod conversation_records;
+mod leg_descriptions;
 mod record_descriptions;
 
 use std::collections::BTreeMap;
 
 use proto::v1::{
-    AgentRecord, AlertRecord, AttemptStage, AuditRecord, CallEventRecord, CallOutcome, CallPart,
-    CallRecord, CallSegment, CallVariable, CampaignAttemptRecord, Candidate, DecisionRecord,
-    DispositionRecord, DoNotCallRecord, EmergencyCall, Exclusion, IntervalRecord, MailRecord,
-    MediaQualityRecord, RecognitionOutcome, Record, RecordingRecord, RecordingSpan, RtpStatistics,
-    SmsRequestRecord, StepRecord, SurveyAnswer, TransferRecord, Utterance, VoicemailRecord,
-    record::Kind,
+    AgentRecord, AlertRecord, AttemptStage, AuditRecord, CallEventRecord, CallLegRecord,
+    CallOutcome, CallPart, CallRecord, CallSegment, CallVariable, CampaignAttemptRecord, Candidate,
+    DecisionRecord, DispositionRecord, DoNotCallRecord, EmergencyCall, Exclusion, IntervalRecord,
+    MailRecord, MediaQualityRecord, RecognitionOutcome, Record, RecordingRecord, RecordingSpan,
+    RtpStatistics, SipLadderStep, SmsRequestRecord, StepRecord, SurveyAnswer, TransferRecord,
+    Utterance, VoicemailRecord, record::Kind,
 };
 
 use crate::{
@@ -47,6 +48,7 @@ impl_to_json! { CallRecord as it =>
     kept = variables(&it.kept), language: Nullable, sip_call_id: Nullable,
     direction: Nullable = it.direction().word(), segments, segments_omitted,
     recording_missed_reason: Nullable, surveys, requested_by: OmitEmpty, notices: OmitEmpty,
+    drop_cause: OmitEmpty = it.drop_cause().word(),
 }
 
 impl_to_json! { StepRecord =>
@@ -124,6 +126,21 @@ impl_to_json! { EmergencyCall => call, number, location: Nullable, callback_numb
 
 impl_to_json! { RtpStatistics as it =>
     packets, lost = it.told.then_some(it.lost), jitter_ms = it.told.then_some(it.jitter_ms),
+    late: OmitEmpty, mos: OmitEmpty = mos(it.mos_x100), worst_mos: OmitEmpty = mos(it.worst_mos_x100),
+    worst_at_ms: OmitEmpty, no_audio_ms: OmitEmpty,
+}
+
+impl_to_json! { CallLegRecord as it =>
+    number, role = it.role().word(), agent: Nullable, team: Nullable, trunk: Nullable,
+    codec: Nullable, answered, ended_by = it.ended_by(), end_cause = it.end_cause().word(),
+    sip_status: Nullable, q850_cause: Nullable, drop_cause: Nullable = it.drop_cause().word(),
+    failovers, sip_messages,
+}
+
+impl_to_json! { SipLadderStep => at_ms, sent, method, status: Nullable, times }
+
+fn mos(mos_x100: u32) -> Option<f64> {
+    (mos_x100 > 0).then(|| f64::from(mos_x100) / 100.0)
 }
 
 impl ToJson for MediaQualityRecord {
@@ -133,6 +150,7 @@ impl ToJson for MediaQualityRecord {
             call: Hex = self.call, party: Nullable = self.party,
             received = quality.received.unwrap_or_default(),
             sent = quality.sent.unwrap_or_default(), round_trip_ms: Nullable, unreached,
+            measured_ms: OmitEmpty, leg: OmitEmpty = self.leg.as_deref(),
         }
     }
 }

@@ -34,6 +34,7 @@ use self::{
 use crate::{
     Error, Transaction, Value,
     columns::{self, duration, name},
+    migrations::CALL_LEG_SCHEMA,
     row::NamedValues,
 };
 
@@ -95,6 +96,9 @@ pub(crate) async fn insert<'a>(
         if tx.has_journal_tables() {
             contact.push(("recording_missed_reason", name(&call.recording_missed_reason)));
             contact.push(("result", call_result(call, &timeline(call)).name().into()));
+        }
+        if tx.schema_version() >= CALL_LEG_SCHEMA {
+            contact.push(("drop_cause", name(call.drop_cause().word())));
         }
         contact.extend(text.into_iter().flat_map(text_columns));
         contacts.push(contact);

@@ -59,6 +59,7 @@ impl Database {
         crate::transcript_queries::unmatched_speech::insert(&mut tx, &new_contacts).await?;
         dispositions.insert(&mut tx, &new_contacts).await?;
         contacts::script_answers::insert(&mut tx, &task.records).await?;
+        Box::pin(crate::call_legs::store(&mut tx, &task.records)).await?;
         contacts::change_feed::record_batch(&mut tx, &task.records, &new_contacts).await?;
         Box::pin(crate::text_contacts::store(&mut tx, &task.records)).await?;
         Box::pin(crate::conversations::store_events(&mut tx, &task.records)).await?;

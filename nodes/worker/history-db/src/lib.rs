@@ -32,6 +32,7 @@
 pub mod row;
 
 mod backfill;
+mod call_legs;
 mod campaigns;
 pub mod clock;
 mod columns;

@@ -115,6 +115,9 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(include_str!("../migrations/0003_caller_ids.sql")),
         Script::Postgres(include_str!("../migrations/0003_number_endings.sql")),
         Script::PostgresIndexes(NUMBER_INDEXES),
+        Script::Sqlite("DROP VIEW contacts"),
+        Script::Portable(include_str!("../migrations/0003_call_legs.sql")),
+        Script::Postgres(include_str!("../migrations/0003_call_legs_postgres.sql")),
     ]),
 ];
 
@@ -128,6 +131,8 @@ const QUARANTINE_SCHEMA: i64 = 3;
 pub(crate) const NUMBER_INDEX_SCHEMA: i64 = 3;
 /// The first schema version that notes the server on which a real cluster stores its calls.
 pub(crate) const LIVE_SERVER_SCHEMA: i64 = 3;
+/// The first schema version that has the legs of calls, and the cause of a dropped call.
+pub(crate) const CALL_LEG_SCHEMA: i64 = schema_for(Feature::LegRecords.since());
 /// The first schema version that has the caller IDs of campaign attempts.
 pub(crate) const CALLER_ID_SCHEMA: i64 = schema_for(Feature::CampaignCallerIds.since());
 

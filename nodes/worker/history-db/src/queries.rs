@@ -7,6 +7,7 @@
 mod agent_activity;
 mod agent_report;
 mod audit_entries;
+mod call_quality;
 mod contact_changes;
 mod contact_details;
 mod contact_notes;
@@ -18,6 +19,7 @@ mod forecast_overrides;
 mod missed_recordings;
 mod participants;
 mod performance_report;
+mod problem_calls;
 mod report_totals;
 #[cfg(test)]
 mod tests;
@@ -100,6 +102,12 @@ async fn answer_plain_query(
         }
         Plain::ListMissedRecordings(request, responder) => {
             responder.page(missed_recordings::run(db, task, &request).await?)
+        }
+        Plain::GetCallQualityReport(request, responder) => {
+            responder.all(call_quality::run(db, task, &request).await?)
+        }
+        Plain::ListProblemCalls(request, responder) => {
+            responder.page(problem_calls::run(db, task, &request).await?)
         }
         Plain::GetCategoryReport(request, responder) => {
             responder.all(category_report::run(db, task, &request).await?)

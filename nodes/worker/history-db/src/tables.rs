@@ -30,6 +30,7 @@ pub(crate) const OWN_TABLES: [&str; 6] = [
 
 /// All tables.
 pub(crate) const TABLES: &[(&str, TableClass)] = &[
+    ("call_leg_totals", Rebuilt),
     ("contact_participants", Rebuilt),
     ("contact_totals", Rebuilt),
     ("conversation_participants", Rebuilt),
@@ -40,6 +41,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("recording_timelines", Rebuilt),
     ("stored_agent_states", Rebuilt),
     ("stored_audit_log", Rebuilt),
+    ("stored_call_legs", Rebuilt),
     ("stored_campaign_attempts", Rebuilt),
     ("stored_contact_series", Rebuilt),
     ("stored_contacts", Rebuilt),

@@ -3,6 +3,7 @@
 mod agent_report;
 mod announced_waits;
 mod audit_entries;
+mod call_legs;
 mod campaigns;
 mod change_feed;
 mod conversations;

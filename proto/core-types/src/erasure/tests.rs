@@ -173,7 +173,7 @@ fn outbound_call_loses_the_number_in_every_record() {
         Kind::Call(outbound),
         Kind::CallEvent(CallEventRecord { call: 7, number: text(), ..Default::default() }),
         Kind::Transfer(TransferRecord { call: 7, agent: text(), ..Default::default() }),
-        Kind::Sound(MediaQualityRecord { call: 7, party: text(), sound: None }),
+        Kind::Sound(MediaQualityRecord { call: 7, party: text(), sound: None, leg: None }),
     ]
     .map(|kind| record(2_000, kind));
     let erased = search(&records, None);

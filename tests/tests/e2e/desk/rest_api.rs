@@ -485,6 +485,8 @@ fn play_recording(centre: &Centre, call: &str) -> anyhow::Result<String> {
     api.check("GET /recordings?with_stops=true", "/recordings/0/id", id)?;
     api.check("GET /reports/missed-recordings?reason=stopped", "/calls/0/recording_ids/0", id)?;
     api.expect(400, "GET /reports/missed-recordings?reason=forgotten")?;
+    api.expect(200, "GET /reports/call-quality?from=yesterday")?;
+    api.expect(200, "GET /reports/problem-calls")?;
     api.check("POST /recording-keys/rotate", "/version", 2)?;
     api.expect(200, &format!("POST /recordings/{id}/links"))?;
     api.expect(400, &format!("GET /recordings/{id}/audio?format=wav&original=true"))?;

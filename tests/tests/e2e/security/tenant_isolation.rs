@@ -168,6 +168,8 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("History/ListContactChanges", json!({})),
         ("History/ListAgentActivity", json!({})),
         ("History/ListMissedRecordings", json!({})),
+        ("History/GetCallQualityReport", json!({ "from": "yesterday" })),
+        ("History/ListProblemCalls", json!({})),
         ("History/GetAgentReport", json!({ "from": "yesterday" })),
         ("History/GetContactReport", json!({ "from": "yesterday" })),
         ("History/GetPerformanceReport", json!({ "from": "yesterday", "group_by": "queue" })),

@@ -18,11 +18,11 @@ use crate::config_document::Target;
 use crate::context::Context;
 use crate::parts::Parts;
 use crate::slab_table::CallKey;
-use crate::state_machine_output::{CallOutcome, MediaQualityRecord, RecordKind};
+use crate::state_machine_output::CallOutcome;
 use crate::tenant_limits::TenantLimits;
 use crate::{
-    agents, call_legs, call_timeline, call_timers, campaigns, gateway_handover, ivr, monitoring,
-    queues, voicemail,
+    agents, call_legs, call_timeline, call_timers, campaigns, gateway_handover, ivr, leg_records,
+    monitoring, queues, voicemail,
 };
 
 pub(crate) fn answer_leg(cx: &mut Context<Parts>, request: AnswerLeg) -> CommandReply {
@@ -120,11 +120,13 @@ fn store_dialog_state(
     dialog_state: Vec<u8>,
 ) -> Result<(), CommandRejection> {
     check_dialog_state(&cx.limits, &dialog_state)?;
+    let counts_failovers = Feature::LegRecords.is_enabled(cx.cluster_version);
     let row = cx.calls[key].leg_mut(leg).expect("the resolved leg exists");
     if !dialog_state.is_empty() {
         row.dialog_state = dialog_state.into_boxed_slice();
     }
     if let Some(previous_sip) = row.previous_gateway.take() {
+        row.failovers = row.failovers.saturating_add(counts_failovers.into());
         gateway_handover::finish_handover(cx, key, leg, &previous_sip);
         ivr::expect_stray_digits(&mut cx.calls, cx.now, key);
     }
@@ -160,17 +162,12 @@ pub(crate) fn end_leg(cx: &mut Context<Parts>, end: &EndLeg) -> CommandReply {
     if ended.connection.is_some() {
         call_timers::set_call_timer(cx, key);
     }
+    let is_dropped = leg_records::record_end(cx, key, &ended, end);
 
     // A supervisor's leg does not affect the call, and `update_monitoring` notices that it is gone.
     if ended.is_monitor {
         cx.calls.drop_call_without_legs(key);
         return Ok(CommandAccepted);
-    }
-
-    if end.sound.is_some() && Feature::MediaQuality.is_enabled(cx.cluster_version) {
-        let party = ended.party.as_deref().unwrap_or_default().to_owned();
-        let record = MediaQualityRecord { call: cx.calls[key].id(), party, sound: end.sound };
-        cx.write_record(RecordKind::Sound(record));
     }
 
     // The call no longer needs a released leg, but a 200 OK that crossed the CANCEL still counts.
@@ -190,10 +187,24 @@ pub(crate) fn end_leg(cx: &mut Context<Parts>, end: &EndLeg) -> CommandReply {
         return Ok(CommandAccepted);
     }
 
-    if matches!(ended.desired, DesiredLegState::Dial { .. }) {
+    let was_dialled = matches!(ended.desired, DesiredLegState::Dial { .. });
+    if was_dialled {
         cx.numbers.remove_toll_targets(&mut moved_to);
     }
-    active_leg_ended(cx, key, leg, end, moved_to);
+
+    // A phone that hangs up because of a fault has not finished its conversation.
+    let is_talking = matches!(cx.calls[key].state, CallState::Talking(_));
+    let is_cut_off = is_dropped && is_talking && cause == EndCause::Hangup;
+    active_leg_ended(
+        cx,
+        key,
+        (leg, if is_cut_off { EndCause::Failed } else { cause }),
+        end,
+        moved_to,
+    );
+    if was_dialled {
+        calls::pass_on_refusal(cx, key, end);
+    }
 
     if let Some(agent) = ended.party.as_deref().filter(|_| cause == EndCause::NoMedia) {
         agents::pause_agent_without_audio(cx, agent);
@@ -206,11 +217,10 @@ pub(crate) fn end_leg(cx: &mut Context<Parts>, end: &EndLeg) -> CommandReply {
 fn active_leg_ended(
     cx: &mut Context<Parts>,
     key: CallKey,
-    leg: u32,
+    (leg, cause): (u32, EndCause),
     end: &EndLeg,
     moved_to: Vec<(Target, u64)>,
 ) {
-    let cause = end.cause();
     let call = &cx.calls[key];
     let is_caller = leg == call.caller_leg;
     debug_assert!(call.leg(leg).is_none(), "the leg must already be removed");

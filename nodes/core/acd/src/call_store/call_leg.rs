@@ -1,5 +1,7 @@
 //! A call leg and the state that its gateway should bring it into.
 
+use core_types::v1::LegMediaQuality;
+
 use core_types::v1::CallVariable;
 
 use super::ReleaseReason;
@@ -35,6 +37,34 @@ pub(crate) struct CallLeg {
     pub(crate) dialled_by: Option<Name>,
     /// Set for a leg to an agent's `phone` that may stay connected between calls.
     pub(crate) connection: Option<Box<AgentConnection>>,
+    /// How many times another gateway has taken the leg over.
+    pub(crate) failovers: u8,
+    /// Set once a gateway has reported impaired audio.
+    pub(crate) quality: Option<Box<ReportedQuality>>,
+}
+
+/// The statistics that a leg's gateways have reported so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ReportedQuality {
+    /// The sum of the earlier gateways' last reports.
+    pub(super) earlier: Option<LegMediaQuality>,
+    pub(super) latest: Option<LegMediaQuality>,
+    /// The owner epoch of the latest report.
+    pub(super) owner_epoch: u32,
+}
+
+impl ReportedQuality {
+    /// Takes a report, which covers the whole time since its gateway got the leg.
+    pub(crate) fn update(&mut self, owner_epoch: u32, quality: LegMediaQuality) {
+        if std::mem::replace(&mut self.owner_epoch, owner_epoch) != owner_epoch {
+            self.earlier = self.total();
+        }
+        self.latest = Some(quality);
+    }
+
+    pub(crate) fn total(&self) -> Option<LegMediaQuality> {
+        self.earlier.into_iter().chain(self.latest).reduce(LegMediaQuality::followed_by)
+    }
 }
 
 /// A nailed-up connection, which passes from call to call.

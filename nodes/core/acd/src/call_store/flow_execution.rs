@@ -121,6 +121,8 @@ pub(crate) struct CallAttributes {
     pub(crate) is_caller_unverified: bool,
     /// When the external party that was dialled is hung up, by `external_call_minutes_max`.
     pub(crate) external_until: Option<Timestamp>,
+    /// The `DropCause` for the CDR.
+    pub(crate) drop_cause: i32,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -187,6 +189,7 @@ impl CallAttributes {
             steps: self.steps.clone(),
             surveys: self.surveys.clone(),
             notices: self.notices.clone(),
+            drop_cause: self.drop_cause,
             ..CallRecord::default()
         }
     }

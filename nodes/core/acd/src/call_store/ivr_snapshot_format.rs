@@ -112,6 +112,7 @@ stored! {
         notices: repeated string = 930, // Since cluster version 16.
         is_caller_unverified: bool = 931, // Since cluster version 16.
         external_until: optional uint64 = 932 as time, // Since cluster version 16.
+        drop_cause: int32 = 950, // Since cluster version 16.
     }
     save(row) {
         priority: uint32 = 2 => row.priority.into(),

@@ -30,6 +30,8 @@ pub(crate) enum ReleaseReason {
     OutboundLimit = 18,
     Done = 19,
     CallerBlocked = 20,
+    /// Since cluster version 16.
+    FarEndRefused = 21,
 }
 
 impl ReleaseReason {
@@ -65,6 +67,7 @@ impl ReleaseReason {
             ReleaseReason::CallerBlocked => (603, "the caller is refused"),
             ReleaseReason::OutboundLimit => (403, "the agent has too many calls out"),
             ReleaseReason::Done => (480, "done"),
+            ReleaseReason::FarEndRefused => (480, "refused by the carrier or the called party"),
         }
     }
 }
@@ -107,6 +110,6 @@ stored_enum! {
     ReleaseReason {
         UnknownNumber, QueueFull, WaitLimit, QueueRemoved, Cleared, OtherSideEnded, NoAnswer,
         Withdrawn, Failed, CallerLeft, AnsweredElsewhere, Closed, Overflow, Transferred, CalledBack,
-        NotTaken, Forbidden, OutboundLimit, Done, CallerBlocked,
+        NotTaken, Forbidden, OutboundLimit, Done, CallerBlocked, FarEndRefused,
     } else "invalid release reason of a call leg"
 }

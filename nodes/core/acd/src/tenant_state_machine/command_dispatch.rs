@@ -7,7 +7,7 @@ use crate::commands::{CommandAccepted, CommandReply};
 use crate::tenant_state_machine::Tenant;
 use crate::{
     Timestamp, alerts, call_control, call_recording, caller_erasure, calls, campaigns,
-    config_changes, conversations, gateways, ivr, monitoring, queues, voicemail,
+    config_changes, conversations, gateways, ivr, leg_records, monitoring, queues, voicemail,
 };
 
 impl Tenant {
@@ -62,6 +62,7 @@ impl Tenant {
             Kind::ResolveDigits(answer) => call_control::resolve_digits(cx, answer),
             Kind::EndSpeech(request) => call_control::end_speech(cx, &request),
             Kind::ReportDroppedHeaders(report) => call_control::report_dropped_headers(cx, &report),
+            Kind::ReportLegQuality(report) => leg_records::report_leg_quality(cx, &report),
             Kind::ReportEmergencyCall(report) => call_control::report_emergency_call(cx, report),
 
             // Call control through the API.

@@ -32,6 +32,7 @@ mod script_syntax;
 mod show_commands;
 mod speech_commands;
 
+use core_types::v1::{DropCause, LegReport, ReportLegQuality};
 use std::collections::BTreeMap;
 
 use cluster_version::Feature;
@@ -195,7 +196,7 @@ impl GoldenScriptRunner {
                     tenure: owner_epoch,
                 }));
             }
-            ["end", leg, cause] => {
+            ["end" | "audio", leg, cause] => {
                 let (call, leg) = parse_leg(leg);
                 let owner_epoch = self.owner_epoch(&settings);
                 let moved_to = setting("to")
@@ -208,15 +209,30 @@ impl GoldenScriptRunner {
                         packets.parse().expect("the packet count is a number"),
                         lost.parse().expect("the lost packet count is a number"),
                     );
-                    let received = Some(RtpStatistics { packets, told: true, lost, jitter_ms: 4 });
+                    let received =
+                        RtpStatistics { packets, told: true, lost, ..Default::default() };
+                    let received = Some(RtpStatistics { jitter_ms: 4, ..received });
                     LegMediaQuality {
                         received,
                         sent: Some(RtpStatistics { packets, ..RtpStatistics::default() }),
                         ..LegMediaQuality::default()
                     }
                 });
+                if cause == &"impaired" {
+                    let report =
+                        ReportLegQuality { call, leg, owner_epoch, quality: media_quality };
+                    self.send(Kind::ReportLegQuality(report));
+                    return std::mem::take(&mut self.lines);
+                }
                 let cause = parse_cause(cause);
+                let drop_cause = DropCause::ALL.iter().find(|it| it.word() == setting("drop"));
+                let report = LegReport {
+                    trunk: setting("trunk").to_string(),
+                    drop_cause: drop_cause.copied().unwrap_or_default().into(),
+                    ..LegReport::default()
+                };
                 self.send(Kind::EndLeg(EndLeg {
+                    report: settings.contains_key("report").then(|| Box::new(report)),
                     call,
                     leg,
                     cause,
@@ -672,6 +688,12 @@ impl GoldenScriptRunner {
             let routes: String =
                 order.ways.iter().map(|way| format!(", now by {}", way.path)).collect();
             let want = describe_order(order.call, &order) + &describe_bot_parameters(&order);
+            let want = match &order.want {
+                Some(LegInstruction::Hear(hear)) if hear.media_timeout_seconds > 0 => {
+                    format!("{want}, media timeout {}s", hear.media_timeout_seconds)
+                }
+                _ => want,
+            };
             if let Some(LegInstruction::Hear(HearAudio {
                 announcement: Some(announcement), ..
             })) = &order.want

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use proto::v1::{CallSpan, CallSpanKind, CampaignAttemptRecord, RejectionCode, record::Kind};
+use proto::v1::{
+    CallOutcome, CallSpan, CallSpanKind, CampaignAttemptRecord, RejectionCode, record::Kind,
+};
 use telemetry::{ServiceInstance, SpanAttributeValue, TraceSpan, TraceSpanKind};
 
-use super::{PendingCallTrace, call_phases::phase_spans, has_failed};
+use super::{PendingCallTrace, call_phases::phase_spans, has_failed, leg_spans::leg_spans};
 
 /// The error text of a placeholder span whose data no gateway could supply.
 const MISSING: &str = "trace data from this gateway is not available";
@@ -81,7 +83,8 @@ pub(super) fn build_spans(
         let replied = all.keys().rfind(|process| process.is_same_process(&gateway)).cloned();
         let root = root_span(ended, calls.get(&id));
         all.entry(replied.unwrap_or(gateway)).or_default().push((id, root));
-        let phases = phase_spans(&ended.call, &ended.events).into_iter().map(|span| (id, span));
+        let phases = phase_spans(&ended.call, &ended.events).into_iter();
+        let phases = phases.chain(leg_spans(&ended.events)).map(|span| (id, span));
         all.entry(local_process.clone()).or_default().extend(phases);
         known.insert((id, id));
     }
@@ -202,6 +205,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         ("cordboard.queue", call.queue.clone()),
         ("cordboard.outcome", outcome.clone()),
         ("cordboard.ended_by", by.to_owned()),
+        ("cordboard.drop_cause", call.drop_cause().word().to_owned()),
         ("cordboard.campaign", attempt.map(|it| it.campaign.clone()).unwrap_or_default()),
         ("cordboard.attempt.outcome", attempt.map_or("", |it| it.outcome().word()).to_owned()),
     ];
@@ -213,7 +217,12 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         [("cordboard.waited_ms", call.waited_ms), ("cordboard.offers", call.offers.into())];
     let numbers =
         numbers.into_iter().map(|(key, number)| (key, SpanAttributeValue::Number(number)));
-    let failed = has_failed(call, attempt.is_some());
+
+    let error = match call.outcome() {
+        _ if !has_failed(call, attempt.is_some()) => String::new(),
+        CallOutcome::Failed | CallOutcome::Refused => outcome,
+        _ => "dropped".to_owned(),
+    };
     TraceSpan {
         name: "call".to_owned(),
         kind: TraceSpanKind::Server,
@@ -221,7 +230,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         parent: 0,
         start_us: from_us,
         end_us: until_us,
-        error: if failed { outcome } else { String::new() },
+        error,
         attributes: texts.chain(numbers).collect(),
         links: Vec::new(),
     }
@@ -230,7 +239,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
 #[cfg(test)]
 mod tests {
     use api_types::TenantName;
-    use proto::v1::{AttemptOutcome, CallOutcome, CallRecord, Record};
+    use proto::v1::{AttemptOutcome, CallRecord, Record};
 
     use super::*;
 

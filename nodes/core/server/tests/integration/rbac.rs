@@ -377,6 +377,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ("Post to an [API inbox]", &["Conversations/PostInboxMessage"]),
     ("Download prompt", &["Sounds/Fetch"]),
     ("Search [call recordings]", &["Recordings/ListRecordings", "Recordings/GetRecording"]),
+    ("Report [call quality]", &["History/GetCallQualityReport", "History/ListProblemCalls"]),
     ("Report [missed recordings]", &["History/ListMissedRecordings"]),
     (
         "Play and export call recordings",

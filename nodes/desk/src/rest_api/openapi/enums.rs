@@ -73,6 +73,15 @@ const STRING_ENUMS: &[(Source, &str)] = &[
         "GetPerformanceReportRequest.interval PerformanceReport.interval",
     ),
     (Comment("StatisticsSubject"), "StatsRequest.subject IntervalRecord.subject"),
+    (Proto("DropCause"), "ContactRecord.drop_cause ContactLeg.drop_cause ProblemCall.drop_cause"),
+    (Proto("LegRole"), "ContactLeg.role ProblemCall.role"),
+    (Proto("EndCause"), "ContactLeg.end_cause ProblemCall.end_cause"),
+    (Comment("LegEndedBy"), "ContactLeg.ended_by"),
+    (
+        Comment("LegProblem"),
+        "ContactLeg.problem ProblemCall.problem ListProblemCallsRequest.problem",
+    ),
+    (Comment("CallQualityGrouping"), "GetCallQualityReportRequest.group_by"),
     // Recordings and transcripts
     (Comment("CallRecordingState"), "CallDetail.recording_state"),
     (Comment("RecordingFileFormat"), "CallRecording.format"),

@@ -50,6 +50,7 @@ const ENDED_CALL: Payload = Payload {
         ("outcome", "ContactRecord.outcome"),
         ("result", "ContactRecord.result"),
         ("ended_by?", "CallRecord.ended_by"),
+        ("drop_cause?", "ContactRecord.drop_cause"),
         ("started_at", "ContactRecord.started_at_ms"),
         ("answered_at?", "ContactRecord.answered_at_ms"),
         ("ended_at", "ContactRecord.ended_at_ms"),

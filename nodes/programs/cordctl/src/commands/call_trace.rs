@@ -239,6 +239,7 @@ fn event_label(command: &str) -> String {
         "refer_leg" => "a transfer request (REFER)",
         "press_digits" => "DTMF input",
         "report_speech" => "speech from the caller",
+        "report_leg_quality" => "the statistics of impaired audio",
         "report_machine_detection" => "a result of answering machine detection",
         "end_leg" => "a disconnect",
         "end_robot" => "the end of a voice bot session",

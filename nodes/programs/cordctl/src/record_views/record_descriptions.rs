@@ -6,8 +6,8 @@ use api_types::erasure::is_external_party;
 use proto::v1::{
     AgentRecord, Audit, AuditRecord, CallEventKind, CallEventRecord, CallPart, CallRecord,
     CampaignAttemptRecord, Candidate, DecisionRecord, DispositionRecord, DoNotCallRecord,
-    IntervalRecord, MailRecord, MediaQualityRecord, RecognitionOutcome, Record, RecordingRecord,
-    RtpStatistics, StepRecord, TransferRecord, Utterance, VoicemailRecord, record::Kind,
+    IntervalRecord, MailRecord, RecognitionOutcome, Record, RecordingRecord, StepRecord,
+    TransferRecord, Utterance, VoicemailRecord, record::Kind,
 };
 
 use super::{
@@ -40,7 +40,7 @@ pub(crate) fn describe_record(record: &Record) -> Vec<String> {
     let line = match kind {
         Kind::Decision(decision) => return describe_decision(decision),
         Kind::Call(call) => return describe_call(call),
-        Kind::Sound(quality) => return describe_media_quality(quality),
+        Kind::Sound(quality) => return super::leg_descriptions::describe_leg(quality),
         Kind::ConversationEvent(event) => return describe_conversation_event(event),
         Kind::ConversationContact(contact) => return describe_conversation_contact(contact),
         Kind::Agent(change) => describe_agent_state(change),
@@ -228,6 +228,7 @@ pub(crate) fn describe_call(call: &CallRecord) -> Vec<String> {
         talked.unwrap_or_default()
     )];
 
+    lines.extend(non_empty(call.drop_cause().word()).map(|cause| format!("dropped: {cause}")));
     lines.extend(call.notices.iter().cloned());
 
     let waited =
@@ -360,33 +361,6 @@ fn describe_recording(record: &RecordingRecord) -> String {
             format!("recording {recording} ended after {length}")
         }
     }
-}
-
-fn describe_media_quality(record: &MediaQualityRecord) -> Vec<String> {
-    let quality = record.sound.unwrap_or_default();
-    let party = non_empty(record.party.as_str()).unwrap_or("the caller");
-    let trip = non_zero(quality.round_trip_ms).map(|ms| format!(", round-trip time {ms} ms"));
-    let unreached =
-        || format!("{party} was unreachable for 32 s and could not be notified of the hang-up");
-
-    let mut lines = vec![
-        format!("media quality for {party}{}", trip.unwrap_or_default()),
-        format!("RTP from {party}: {}", describe_rtp(quality.received.unwrap_or_default())),
-        format!("RTP to {party}: {}", describe_rtp(quality.sent.unwrap_or_default())),
-    ];
-    lines.extend(quality.unreached.then(unreached));
-    lines
-}
-
-fn describe_rtp(
-    RtpStatistics { packets, told: is_reported, lost, jitter_ms }: RtpStatistics,
-) -> String {
-    if !is_reported {
-        return format!("{packets} packets");
-    }
-    let lost =
-        (packets > 0).then(|| format!(", {:.1} % lost", 100.0 * lost as f64 / packets as f64));
-    format!("{packets} packets{}, jitter {jitter_ms} ms", lost.unwrap_or_default())
 }
 
 fn describe_audit_entry(record: &AuditRecord) -> String {

@@ -235,7 +235,7 @@ fn call_explain_describes_routing_decisions() {
          \u{20}             anna (queue support): 22:13:23.200 to 22:13:26.200, 3.0s, rang 2.0s, on hold 1.0s\n\
          \u{20}             ben: 22:13:26.200 to 22:13:28.200, 2.0s\n\
          22:13:28.300  media quality for ben, round-trip time 38 ms\n\
-         \u{20}             RTP from ben: 400 packets, 1.0 % lost, jitter 3 ms\n\
+         \u{20}             RTP from ben: 400 packets, 1.0 % lost, jitter 3 ms, MOS 4.3\n\
          \u{20}             RTP to ben: 410 packets\n"
     );
 }

@@ -138,7 +138,7 @@ async fn visible_contacts(
     conditions.extend(is_contact_visible(&mut statement, task.visibility.as_ref()));
     let sql = format!(
         "SELECT c.@columns, {} FROM stored_contacts c WHERE {} AND c.contact_id = {}",
-        later_columns(true),
+        later_columns(db.schema_version().await?),
         conditions.join(" AND "),
         statement.key_placeholder()
     );

@@ -1,4 +1,4 @@
-//! Reads one contact with its timeline, dispositions, survey answers, variables and speech analytics.
+//! Reads one contact with its timeline, legs, dispositions, survey answers, variables and speech analytics.
 
 use std::collections::HashMap;
 
@@ -74,7 +74,7 @@ pub(super) async fn run(
     request: &GetContactRequest,
 ) -> Result<Option<ContactRecord>, Error> {
     let is_schema_current = db.has_journal_tables().await?;
-    let later = later_columns(is_schema_current);
+    let later = later_columns(db.schema_version().await?);
     let mut statement = Statement::new(db, tenant_of(task));
     let call_id = statement.bind(request.call_id.as_str());
     let mut conditions = vec![format!("c.tenant = $1 AND c.call_id = {call_id}")];
@@ -101,6 +101,7 @@ pub(super) async fn run(
     ];
     let segments_sql = if is_schema_current { SEGMENTS } else { BASE_SCHEMA_SEGMENTS };
     let segments = db.fetch_all(segments_sql, &id).await?;
+    contact.legs = crate::call_legs::of_call(db, &call).await?;
     let surveys = db.fetch_all(SURVEYS, &id).await?;
     let mut dispositions = db.fetch_all(DISPOSITIONS, &call).await?;
     dispositions.reverse();

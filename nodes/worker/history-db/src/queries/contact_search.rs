@@ -20,6 +20,7 @@ use crate::{
     Database, Error, Value,
     columns::signed,
     contacts::channels,
+    migrations::{CALL_LEG_SCHEMA, JOURNAL_SCHEMA},
     statement::Statement,
     transcript_queries::contact_speech::{self, IS_CONTACT_CATEGORY},
     visibility::is_contact_visible,
@@ -40,6 +41,7 @@ sql_row! {
         outcome: String,
         result: String = COMPUTED,
         ended_by: String as OrDefault,
+        drop_cause: String as OrDefault = COMPUTED,
         started_at_ms: u64 as Time = "started_at",
         answered_at_ms: u64 as OrDefault<Time> = "answered_at",
         ended_at_ms: u64 as Time = "ended_at",
@@ -99,11 +101,12 @@ pub(super) async fn run(
         ranges.push(IndexRange::LongCalls);
     }
 
+    let later = later_columns(db.schema_version().await?);
     let mut contacts = Vec::new();
     for range in ranges {
         let mut statement = Statement::new(db, tenant_of(task));
         let rows = page_of_range(&mut statement, task, query, &filter, &range, has_results);
-        let sql = format!("SELECT c.@columns, {} FROM {rows}", later_columns(has_results));
+        let sql = format!("SELECT c.@columns, {later} FROM {rows}");
         contacts.extend(statement.fetch_all::<ContactRecord>(&sql).await?);
     }
     contacts.sort_unstable_by_key(|contact| Reverse((contact.started_at_ms, contact.contact_id)));
@@ -129,9 +132,9 @@ pub(super) async fn run(
     Ok((page, next))
 }
 
-/// Returns the columns of the contact `c` that schema version 2 adds. Before it, they are empty.
-pub(super) const fn later_columns(is_schema_current: bool) -> &'static str {
-    if is_schema_current {
+/// Returns the columns of the contact `c` that later schema versions add. Before those, they are empty.
+pub(super) fn later_columns(schema_version: i64) -> String {
+    let channels = if schema_version >= JOURNAL_SCHEMA {
         "c.result AS result, COALESCE(c.channel, 'voice') AS channel, c.conversation_id, c.inbox,
         c.first_message, c.last_message, c.messages_received, c.messages_sent,
         c.first_reply_at AS first_reply_at_ms"
@@ -139,7 +142,9 @@ pub(super) const fn later_columns(is_schema_current: bool) -> &'static str {
         "'' AS result, 'voice' AS channel, NULL AS conversation_id, NULL AS inbox,
         NULL AS first_message, NULL AS last_message, NULL AS messages_received,
         NULL AS messages_sent, NULL AS first_reply_at_ms"
-    }
+    };
+    let drop_cause = if schema_version >= CALL_LEG_SCHEMA { "c.drop_cause" } else { "NULL" };
+    format!("{channels}, {drop_cause} AS drop_cause")
 }
 
 /// Returns the condition that an `agent`, a `team` or a `queue`, whose name is a placeholder, took part in the

@@ -55,7 +55,7 @@ async fn every_view_shows_its_record_once(db: &Database) {
         [concat!(
             "1|000000000000beef|main|inbound|030 555|+4930555|+4930100|support|agent1|day|completed|",
             "caller|2026-01-31T09:00:00.000Z|2026-01-31T09:00:10.000Z|2026-01-31T09:01:00.000Z|",
-            r#"60000|10000|45000|5000|0|0|-|48879@carrier|{"order":"'); DROP TABLE \"x\"; --"}|sale|-|answered"#,
+            r#"60000|10000|45000|5000|0|0|-|48879@carrier|{"order":"'); DROP TABLE \"x\"; --"}|sale|-|answered|-"#,
         )]
     );
     let segments = "SELECT contact_id, position, kind, duration_ms, result, within_threshold

@@ -31,8 +31,9 @@ async fn only_a_list_that_would_be_incomplete_waits_for_the_migration() {
     for test in TestDatabase::both() {
         let db = test.open_before_upgrade();
         let before = failures(&db).await;
-        let [refusal] = before.as_slice() else { panic!("{before:?}") };
-        assert!(refusal.starts_with("missed-recordings") && refusal.contains("upgrade finish"));
+        assert!(before.iter().all(|refusal| refusal.contains("upgrade finish")), "{before:?}");
+        let refused: Vec<_> = before.iter().filter_map(|it| it.split(':').next()).collect();
+        assert_eq!(refused, ["missed-recordings", "call-quality", "problem-calls"]);
 
         db.set_cluster_version(cluster_version::LATEST_VERSION);
         assert_eq!(failures(&db).await, [""; 0]);

@@ -213,9 +213,11 @@ fn call_event_data(event: &CallEventRecord) -> Json {
 /// Returns a CDR's fields with the same values as its row in the view `contacts`.
 fn contact_data(call: &CallRecord) -> Json {
     let result = ("result", Value::from(call_result(call, &timeline(call)).name()));
+    let drop_cause = ("drop_cause", Value::from(call.drop_cause().word()));
     // The tenant and the disposition are placeholders, because their columns are omitted.
-    let columns =
-        contact_row(TenantName::DEFAULT, call, &call.team, "").into_iter().chain([result]);
+    let columns = contact_row(TenantName::DEFAULT, call, &call.team, "")
+        .into_iter()
+        .chain([result, drop_cause]);
     let fields =
         columns.filter(|(name, _)| !OMITTED_COLUMNS.contains(name)).map(|(name, value)| {
             let value = match value {

@@ -179,6 +179,7 @@ fn end(number: usize, leg: u32, cause: EndCause) -> Kind {
             told: true,
             lost: call % 7,
             jitter_ms: 4,
+            ..Default::default()
         })
     };
     let sound = Some(LegMediaQuality {

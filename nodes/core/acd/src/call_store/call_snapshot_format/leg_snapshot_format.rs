@@ -1,8 +1,8 @@
 //! The snapshot format of call legs.
 
-use core_types::v1::CallVariable;
+use core_types::v1::{CallVariable, LegMediaQuality};
 
-use crate::call_store::call_leg::MovedLegOrigin;
+use crate::call_store::call_leg::{MovedLegOrigin, ReportedQuality};
 use crate::call_store::{
     AgentConnection, AudioMix, CallLeg, DesiredLegState, DialDetails, PhoneRingTarget, PromptKind,
     ReleaseReason,
@@ -22,6 +22,8 @@ stored! {
         origin: optional message<SavedMovedLegOrigin> = 18, // Since cluster version 8.
         dialled_by: optional string = 930, // Since cluster version 16.
         connection: optional message<SavedAgentConnection> = 931, // Since cluster version 16.
+        failovers: uint32 = 950, // Since cluster version 16.
+        quality: optional message<SavedReportedQuality> = 951, // Since cluster version 16.
     }
     save(row) {
         desired: oneof(SavedLegState) in "6, 7, 8, 9, 10, 12, 13, 14" =>
@@ -54,6 +56,14 @@ stored! {
         uses: uint32 = 2,
         idle_until: optional uint64 = 3 as time,
         move_until: optional uint64 = 4 as time,
+    }
+}
+
+stored! {
+    ReportedQuality as SavedReportedQuality {
+        earlier: optional message<LegMediaQuality> = 1,
+        latest: optional message<LegMediaQuality> = 2,
+        owner_epoch: uint32 = 3,
     }
 }
 

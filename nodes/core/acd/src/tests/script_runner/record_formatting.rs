@@ -65,7 +65,10 @@ impl GoldenScriptRunner {
                     reason => format!(", recording missed: {reason}"),
                 };
                 let notices: Vec<_> = call.notices.iter().map(|it| format!("; {it}")).collect();
-                let notices = notices.concat();
+                let mut notices = notices.concat();
+                if call.drop_cause != 0 {
+                    notices += &format!("; dropped: {}", call.drop_cause().word());
+                }
                 format!(
                     "c{} {} by {}{agent}{team}: waited {}, talked {}, offers {}{region}{missed}{notices}",
                     call.call,
@@ -145,7 +148,29 @@ impl GoldenScriptRunner {
                     counts.overflowed
                 )
             }
-            RecordKind::Sound(MediaQualityRecord { call, party, sound: media_quality }) => {
+            RecordKind::Sound(MediaQualityRecord { call, sound, leg: Some(leg), .. }) => {
+                let received = sound.and_then(|sound| sound.received);
+                let facts = [
+                    ("", leg.agent.clone()),
+                    ("of ", leg.team.clone()),
+                    ("via ", leg.trunk.clone()),
+                    ("ended: ", leg.end_cause().word().to_owned()),
+                    ("status ", leg.sip_status.to_string()),
+                    ("cause ", leg.q850_cause.to_string()),
+                    ("dropped: ", leg.drop_cause().word().to_owned()),
+                    ("failovers ", leg.failovers.to_string()),
+                    (
+                        "lost ",
+                        received
+                            .map_or_else(String::new, |it| format!("{}/{}", it.lost, it.packets)),
+                    ),
+                ];
+                let facts = facts.iter().filter(|(_, value)| !["", "0"].contains(&value.as_str()));
+                let facts: String =
+                    facts.map(|(label, value)| format!(", {label}{value}")).collect();
+                format!("c{call}.{} leg of the {}{facts}", leg.number, leg.role().word())
+            }
+            RecordKind::Sound(MediaQualityRecord { call, party, sound: media_quality, .. }) => {
                 let media_quality = media_quality.unwrap_or_default();
                 let party = if party.is_empty() { "caller" } else { party };
                 let format_loss = |format_loss: Option<RtpStatistics>| {

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, slice};
 
-use proto::v1::{ContactDisposition, ContactRecord, ContactSegment, ContactSurvey, ScriptAnswer};
+use proto::v1::{
+    ContactDisposition, ContactLeg, ContactRecord, ContactSegment, ContactSurvey, LegAudio,
+    LegSipMessage, ScriptAnswer,
+};
 
 use crate::{
     cli_error::CliError,
@@ -24,8 +27,20 @@ impl_to_json! { ContactRecord =>
     transfers, callback, language: Nullable, sip_call_id: Nullable, disposition: Nullable,
     categories, result: Nullable, channel: Nullable, conversation_id: OmitEmpty, inbox: OmitEmpty,
     first_message: OmitEmpty, last_message: OmitEmpty, messages_received: OmitEmpty,
-    messages_sent: OmitEmpty, first_reply_at_ms: OmitEmpty,
+    messages_sent: OmitEmpty, first_reply_at_ms: OmitEmpty, drop_cause: OmitEmpty,
 }
+
+impl_to_json! { ContactLeg =>
+    leg, role, agent: Nullable, trunk: Nullable, codec: Nullable, answered, ended_at_ms, ended_by,
+    end_cause, sip_status: Nullable, q850_cause: Nullable, drop_cause: Nullable, failovers,
+    problem: Nullable, measured_ms, round_trip_ms: Nullable, received, sent, sip_messages,
+}
+
+impl_to_json! { LegAudio =>
+    packets, lost, late, jitter_ms, mos, worst_mos, worst_at_ms: Nullable, no_audio_ms, poor,
+}
+
+impl_to_json! { LegSipMessage => at_ms, sent, method, status: Nullable, times }
 
 /// A contact in a list that is not limited to calls, and therefore has other columns.
 pub(super) struct ChannelContact(pub(super) ContactRecord);
@@ -50,13 +65,31 @@ impl_to_json! { ContactSurvey => queue: Nullable, agent: Nullable, score, answer
 pub(super) fn show(contact: &ContactRecord, output: OutputRenderer) -> Result<String, CliError> {
     let json = json_object! { contact =>
         summary: Flatten = contact, segments, dispositions, surveys, variables, conversation,
-        script_answers: OmitEmpty,
+        script_answers: OmitEmpty, legs: OmitEmpty,
     };
     if output.format == OutputFormat::Csv {
         output.show_rows(&json, &contact.segments, |page| draw(contact, page))
     } else {
         output.show_rows(&json, slice::from_ref(contact), |page| draw(contact, page))
     }
+}
+
+fn leg_cells(leg: &ContactLeg) -> [String; 9] {
+    let either =
+        |first: &str, second: &str| if first.is_empty() { second } else { first }.to_owned();
+    let known = |number: u32| if number == 0 { String::new() } else { number.to_string() };
+    let mos = |audio: Option<LegAudio>| Some(format!("{:.1}", audio?.mos?));
+    [
+        leg.leg.to_string(),
+        either(&leg.agent, &leg.role),
+        leg.trunk.clone(),
+        either(&leg.drop_cause, &leg.end_cause),
+        known(leg.sip_status),
+        known(leg.q850_cause),
+        mos(leg.received).unwrap_or_default(),
+        mos(leg.sent).unwrap_or_default(),
+        leg.problem.clone(),
+    ]
 }
 
 fn draw(contact: &ContactRecord, page: &mut TextOutputBuffer) {
@@ -79,6 +112,9 @@ fn draw(contact: &ContactRecord, page: &mut TextOutputBuffer) {
     if !contact.result.is_empty() {
         pairs.push(("Result", state_cell(&contact.result)));
     }
+    if !contact.drop_cause.is_empty() {
+        pairs.push(("Dropped", text_cell(&contact.drop_cause)));
+    }
     if !contact.conversation_id.is_empty() {
         let ContactRecord { messages_received, messages_sent, .. } = contact;
         pairs.retain(|(label, _)| !["Caller", "Number", "SIP Call-ID"].contains(label));
@@ -97,6 +133,12 @@ fn draw(contact: &ContactRecord, page: &mut TextOutputBuffer) {
     if !contact.segments.is_empty() {
         page.line("");
         page.row_table(TenantScope::One, &contact.segments);
+    }
+    if !contact.legs.is_empty() {
+        page.line("");
+        let titles =
+            ["LEG", "PARTY", "TRUNK", "END", "STATUS", "Q.850", "MOS IN", "MOS OUT", "PROBLEM"];
+        page.table(titles, contact.legs.iter().map(|leg| leg_cells(leg).map(text_cell)));
     }
     if !contact.dispositions.is_empty() {
         page.line("");

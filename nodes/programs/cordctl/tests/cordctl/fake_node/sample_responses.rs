@@ -245,11 +245,19 @@ pub(super) fn call_explanation() -> CallExplanation {
         call: 0xdead_beef,
         party: "ben".to_owned(),
         sound: Some(LegMediaQuality {
-            received: Some(RtpStatistics { packets: 400, told: true, lost: 4, jitter_ms: 3 }),
+            received: Some(RtpStatistics {
+                packets: 400,
+                told: true,
+                lost: 4,
+                jitter_ms: 3,
+                mos_x100: 427,
+                ..RtpStatistics::default()
+            }),
             sent: Some(RtpStatistics { packets: 410, ..RtpStatistics::default() }),
             round_trip_ms: 38,
-            unreached: false,
+            ..LegMediaQuality::default()
         }),
+        leg: None,
     };
     let record = |at_ms, kind| Record { at_ms, kind: Some(kind), ..Record::default() };
     CallExplanation {

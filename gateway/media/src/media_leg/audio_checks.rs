@@ -1,0 +1,59 @@
+//! The periodic checks of a leg's incoming audio, and its statistics.
+
+use std::ops::Range;
+
+use super::{MediaLeg, SHORT_LEG_MS};
+use crate::audio_watch::Activity;
+use crate::media_interface::{MediaEvent, QualityReport};
+use crate::rtcp_session::MediaClockReading;
+
+/// The least time between two `Impaired` events of a leg. Each becomes an entry in the Raft log.
+const IMPAIRMENT_INTERVAL_MS: u64 = 15_000;
+
+impl MediaLeg {
+    /// Returns the period up to now in which the remote party's audio has been missing, and counts it.
+    pub(crate) fn poll_missing_audio(&mut self, now_ms: u64) -> Option<Range<u64>> {
+        let is_expected = self.is_sending() && !self.watcher.is_early();
+        let period_ms = self.rtp_activity.poll_missing(now_ms, is_expected)?;
+        self.rtcp.incoming.miss_audio(&period_ms);
+        Some(period_ms)
+    }
+
+    /// Returns the event about early media or the media timeout, if one is due.
+    pub(crate) fn poll_watch(&mut self, now_ms: u64) -> Option<MediaEvent> {
+        let activity = Activity {
+            is_sending: self.is_sending(),
+            is_suppressing_silence: self.rtp_activity.suppresses_silence(),
+            last_rtp_ms: self.rtp_activity.last_packet_ms(),
+            last_rtcp_ms: self.rtcp.last_sign_of_life_ms(),
+        };
+        self.watcher.poll(now_ms, self.key, activity)
+    }
+
+    /// Rates the latest audio, and returns the `Impaired` event if one is due.
+    pub(crate) fn poll_impairment(&mut self, clock: MediaClockReading) -> Option<MediaEvent> {
+        self.rtcp.end_due_interval(clock, self.remote_party.as_ref()?.remote.codec);
+        // The next gateway would find a party that has never sent anything just as silent.
+        self.rtp_activity.last_packet_ms()?;
+        if clock.now_ms < self.next_impairment_ms || !self.rtcp.take_impairment() {
+            return None;
+        }
+        self.next_impairment_ms = clock.now_ms + IMPAIRMENT_INTERVAL_MS;
+        Some(MediaEvent::Impaired { key: self.key, quality: self.quality(clock)? })
+    }
+
+    /// Returns the leg's statistics. Returns `None` if the leg was never connected, or if it lasted less
+    /// than a second and carried no audio.
+    pub(crate) fn quality(&self, clock: MediaClockReading) -> Option<QualityReport> {
+        let measured_ms = clock.now_ms.saturating_sub(self.connected_ms);
+        if measured_ms < SHORT_LEG_MS && !self.rtcp.carried_audio() {
+            return None;
+        }
+        let codec = self.remote_party.as_ref()?.remote.codec;
+        Some(QualityReport { measured_ms, ..self.rtcp.quality(clock, codec) })
+    }
+
+    fn is_sending(&self) -> bool {
+        self.remote_party.as_ref().is_some_and(|party| party.remote.direction.remote_sends())
+    }
+}
