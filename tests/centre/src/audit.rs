@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, bail, ensure};
-use tests::http_client;
+use tests::{fixtures::conversation_fixture::ConversationClient, http_client};
 
 use crate::{
     installation::{Installation, WEB_PORT, retry},
@@ -38,6 +38,30 @@ pub(crate) fn copy_history(
 
     let Some(stored) = stored else { return agreed };
     stored.into_iter().for_each(|event| ledger.write(OPERATOR, event));
+    Ok(())
+}
+
+/// Copies the reports behind the web application's page on call quality.
+pub(crate) fn copy_quality_reports(
+    api: &ConversationClient,
+    ledger: &Ledger,
+) -> anyhow::Result<()> {
+    let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+    for kind in ["agent", "trunk"] {
+        let report = api.get(&format!("/reports/call-quality?group_by={kind}&from=yesterday"))?;
+        for row in report["rows"].as_array().into_iter().flatten() {
+            let Some(mos) = row["mos"].as_f64() else { continue };
+            let mos_x100 = (mos * 100.0).round() as u64;
+            let name = text(&row["name"]);
+            ledger.write(OPERATOR, Event::Ranked { kind: kind.to_owned(), name, mos_x100 });
+        }
+    }
+
+    let dropped = api.get("/reports/problem-calls?problem=dropped&page_size=1000")?;
+    for call in dropped["calls"].as_array().into_iter().flatten() {
+        let (caller, cause) = (text(&call["caller"]), text(&call["drop_cause"]));
+        ledger.write(OPERATOR, Event::ReportedDrop { caller, cause });
+    }
     Ok(())
 }
 

@@ -38,6 +38,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
         let _end_of_day = EndOfDay(stage);
         start_shifts(scope, &installation, stage, options)?;
         if options.has_old_system() {
+            people::work_in_the_field(stage, &installation.site)?;
             scope.spawn(|| people::advise(stage));
         }
         scope.spawn(|| people::answer_messages(stage));
@@ -51,7 +52,8 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
         options.output.join("status.json"),
         installation.cluster.cordctl("status")?.to_string(),
     )?;
-    audit::copy_history(&installation, token, ledger)
+    audit::copy_history(&installation, token, ledger)?;
+    audit::copy_quality_reports(&stage.api, ledger)
 }
 
 struct EndOfDay<'a>(&'a Stage<'a>);

@@ -62,7 +62,9 @@ impl Installation {
     /// Starts all servers and Cordboard, which has no configuration yet.
     pub(crate) fn start(options: &Options) -> anyhow::Result<(Self, Services)> {
         let mut site = Site::new(&options.output)?;
-        run_line(&format!("ip address add {}/32 dev lo", site.old_system()))?;
+        for address in [site.old_system(), site.budget_carrier()] {
+            run_line(&format!("ip address add {address}/32 dev lo"))?;
+        }
         services::start_dns(&mut site)?;
         certificates::issue()?;
         let services = Services::start(&site)?;
@@ -104,6 +106,10 @@ impl Site {
     /// Returns a second address of the sandbox, because a trunk is known by its address.
     pub(crate) fn old_system(&self) -> Ipv4Addr {
         Ipv4Addr::from_bits(self.net.host_address().to_bits() - 1)
+    }
+
+    pub(crate) fn budget_carrier(&self) -> Ipv4Addr {
+        Ipv4Addr::from_bits(self.old_system().to_bits() - 1)
     }
 
     pub(crate) fn socket(&self, id: &str, port: u16) -> SocketAddr {

@@ -55,6 +55,10 @@ pub(crate) enum Event {
     Alert { name: String, severity: String },
     Election { shard: u32, term: u64 },
     Stored { call: String, started_ms: u64, duration_ms: u64, recorded_ms: u64 },
+    BadNetwork { kind: String },
+    CutOff { cause: String },
+    Ranked { kind: String, name: String, mos_x100: u64 },
+    ReportedDrop { caller: String, cause: String },
     Failed { error: String },
 }
 

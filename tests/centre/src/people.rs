@@ -5,6 +5,7 @@ mod agent;
 mod call;
 mod customer;
 mod emergency;
+mod field_team;
 mod hearing;
 mod messages;
 mod old_system;
@@ -29,6 +30,7 @@ pub(crate) use self::{
     agent::{AGENTS, Agent, PASSWORD, work},
     customer::{call_in, visit, wait_in_queue},
     emergency::call_emergency_services,
+    field_team::{FIELD_TEAM, work_in_the_field},
     hearing::PROMPTS,
     messages::{answer_messages, ask_through_http_provider, read_replies},
     old_system::hand_over,
@@ -53,7 +55,7 @@ pub(crate) struct Stage<'a> {
     sbc: SocketAddr,
     pub(crate) gateways: [SocketAddr; 2],
     /// A client of the desk's REST API.
-    api: ConversationClient,
+    pub(crate) api: ConversationClient,
     is_over: AtomicBool,
 }
 

@@ -255,7 +255,12 @@ impl SipTestPhone {
 
     /// Ends a call with BYE.
     pub fn hang_up(&self, id: &str) {
-        self.with_agent(|agent| agent.hang_up(id));
+        self.with_agent(|agent| agent.hang_up(id, ""));
+    }
+
+    /// Hangs up with this value in the Reason header.
+    pub fn hang_up_with_reason(&self, id: &str, reason: &str) {
+        self.with_agent(|agent| agent.hang_up(id, &format!("Reason: {reason}\r\n")));
     }
 
     /// Cancels an outgoing call that has not been answered.

@@ -32,6 +32,8 @@ pub(crate) struct Cluster {
     pub(crate) cordctl: PathBuf,
     /// Each node's wall clock.
     pub(crate) clocks: BTreeMap<&'static str, FakeClock>,
+    /// False if the day begins with an earlier release, which lacks some settings.
+    pub(super) is_current: bool,
     admin_flags: Vec<String>,
 }
 
@@ -76,7 +78,9 @@ impl Cluster {
         // The default is too short for a development build on a busy machine.
         admin_flags.push("--timeout=30".to_owned());
         admin_flags.extend(certificate_flags(&ca, "olga", AccessRole::Admin)?);
-        let cluster = Self { binaries, cordctl: first.join("cordctl"), clocks, admin_flags };
+        let is_current = options.former.is_none();
+        let cluster =
+            Self { binaries, cordctl: first.join("cordctl"), clocks, is_current, admin_flags };
         cluster.wait_until_healthy(site)?;
         Ok(cluster)
     }

@@ -11,7 +11,7 @@ use super::{Cluster, Installation, Services, retry, services::SERVICES_HOST};
 use crate::{
     ledger::Phone,
     options::Options,
-    people::{ADVISER, ADVISER_NUMBER, PASSWORD, PROMPTS},
+    people::{ADVISER, ADVISER_NUMBER, FIELD_TEAM, PASSWORD, PROMPTS},
     sandbox::SCRATCH,
 };
 
@@ -76,8 +76,24 @@ pub(crate) fn configure(
     });
     apply(cluster, &adviser.to_string())?;
 
+    apply(cluster, &field_team(installation))?;
     let address = installation.site.old_system().to_string();
     apply(cluster, &include_str!("../../config/old-system.yaml").replace("$OLD_SYSTEM", &address))
+}
+
+fn field_team(installation: &Installation) -> String {
+    let carrier = installation.site.budget_carrier().to_string();
+    let mut documents =
+        vec![include_str!("../../config/field-team.yaml").replace("$BUDGET", &carrier)];
+    for agent in &FIELD_TEAM {
+        let (name, queue) = (agent.name, format!("field-{}", agent.name));
+        documents.extend([
+            json!({ "kind": "Queue", "name": queue, "music": "hold", "wrap_up_seconds": 3 }),
+            json!({ "kind": "Number", "name": agent.number, "route": { "queue": queue } }),
+            json!({ "kind": "Agent", "name": name, "password": PASSWORD, "queues": [queue], "start": "ready" }),
+        ].map(|document| document.to_string()));
+    }
+    documents.join("\n---\n")
 }
 
 /// Opens the centre between two whole minutes, and only on that day of the week.
@@ -88,13 +104,16 @@ pub(crate) fn open_between(cluster: &Cluster, opens_ms: u64, closes_ms: u64) -> 
 /// Applies the Centre with retention periods that are longer by some days. Each change of a period
 /// starts a round of deletions, which would otherwise come only once an hour.
 pub(crate) fn set_retention(cluster: &Cluster, extra_days: u32) -> anyhow::Result<()> {
-    let centre = json!({
+    let mut centre = json!({
         "kind": "Centre", "name": "main", "country": "DE", "zone": "UTC", "recording": "always",
         "emergency": ["112"],
         "history_retention_days": 180 + extra_days,
         "recording_retention_days": 90 + extra_days,
         "recording_minimum_retention_days": 90,
     });
+    if cluster.is_current {
+        centre["media_timeout_seconds"] = json!(15);
+    }
     // Recording is refused until a worker has connected.
     retry("the Centre is applied", || apply(cluster, &centre.to_string()))
 }

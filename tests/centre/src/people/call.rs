@@ -48,6 +48,17 @@ pub(super) enum Line {
     Open(&'static str),
     /// Speaks at this frequency, and keeps no ledger.
     Expert(u32),
+    /// Sends over this network, keeps no ledger, and never gives up because of silence.
+    Poor(Network),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Network {
+    Lossy {
+        one_in: u16,
+    },
+    /// Holds its packets back for 200 ms of each second, as Wi-Fi does during a scan.
+    Stalling,
 }
 
 /// A call in progress, which [`Call::hang_up`] completes.
@@ -66,6 +77,7 @@ pub(super) struct Call<'a> {
     /// The time of the last audible packet, or else of the connection.
     last_sound_ms: Option<u64>,
     is_connected: bool,
+    is_speaking: bool,
     end: Option<EndReason>,
 }
 
@@ -92,7 +104,9 @@ impl<'a> Handset<'a> {
     }
 
     pub(super) fn write(&self, event: Event) {
-        if !matches!(self.line, Line::Expert(_)) || matches!(event, Event::Stalled { .. }) {
+        if !matches!(self.line, Line::Expert(_) | Line::Poor(_))
+            || matches!(event, Event::Stalled { .. })
+        {
             self.stage.ledger.write(self.name, event);
         }
     }
@@ -164,6 +178,7 @@ impl<'a> Handset<'a> {
             due_ms: unix_ms(),
             last_sound_ms: None,
             is_connected: false,
+            is_speaking: true,
             end: None,
         })
     }
@@ -229,6 +244,10 @@ impl Call<'_> {
         self.handset.write(Event::Pressed { call: self.id.clone(), key });
     }
 
+    pub(super) fn stop_speaking(&mut self) {
+        self.is_speaking = false;
+    }
+
     /// Makes a blind transfer.
     pub(super) fn transfer(&self, uri: &str) {
         self.handset.phone.refer(&self.id, uri);
@@ -278,6 +297,11 @@ impl Call<'_> {
         self.listen(now_ms);
         let Some(dialog) = dialog else { return };
         self.follow(dialog.state, now_ms);
+        let is_stalling = self.handset.line == Line::Poor(Network::Stalling);
+        if is_stalling && now_ms % 1_000 >= 800 {
+            thread::sleep(Duration::from_millis(1_000 - now_ms % 1_000));
+        }
+        let now_ms = if is_stalling { unix_ms() } else { now_ms };
         while self.due_ms <= now_ms {
             self.due_ms += PACKET_MS;
             if let (TestCallState::Up, Some(to)) = (dialog.state, dialog.media) {
@@ -294,7 +318,7 @@ impl Call<'_> {
                 self.last_sound_ms = Some(now_ms);
                 self.handset.write(Event::Connected { call: self.id.clone() });
             }
-            TestCallState::Up if matches!(self.handset.line, Line::Open(_)) => {}
+            TestCallState::Up if matches!(self.handset.line, Line::Open(_) | Line::Poor(_)) => {}
             TestCallState::Up => {
                 if self.last_sound_ms.is_some_and(|last_ms| now_ms >= last_ms + SILENCE_MS) {
                     self.end = Some(EndReason::Silence);
@@ -336,8 +360,14 @@ impl Call<'_> {
         packet.extend(self.hz.to_be_bytes());
         packet.extend(payload);
 
-        // A packet that cannot be sent is a gap in the other party's ledger.
-        let _ = self.handset.socket.send_to(&packet, to);
+        let is_lost = match self.handset.line {
+            Line::Poor(Network::Lossy { one_in }) => self.sequence % one_in == one_in - 1,
+            _ => false,
+        };
+        if self.is_speaking && !is_lost {
+            // A packet that cannot be sent is a gap in the other party's ledger.
+            let _ = self.handset.socket.send_to(&packet, to);
+        }
         self.sequence = self.sequence.wrapping_add(1);
         self.timestamp += PACKET_SAMPLES as u32;
     }

@@ -355,3 +355,20 @@ fn emergency_call_that_reaches_nobody_fails() {
     };
     expect(unanswered, &["answered", "emergency"]);
 }
+
+#[test]
+fn reports_must_name_the_bad_network_and_the_cause_of_a_drop() {
+    let report = |day: &mut Day, worst: &str, cause: &str| {
+        day.add(0, "ida", "bad-network", json!({ "kind": "agent" }));
+        day.add(0, "+7", "cut-off", json!({ "cause": "no-response" }));
+        day.add(
+            0,
+            "operator",
+            "ranked",
+            json!({ "kind": "agent", "name": worst, "mos_x100": 350 }),
+        );
+        day.add(0, "operator", "reported-drop", json!({ "caller": "+7", "cause": cause }));
+    };
+    expect(|day| report(day, "ida", "no-response"), &[]);
+    expect(|day| report(day, "anna", "media-timeout"), &["bad networks", "their cause"]);
+}

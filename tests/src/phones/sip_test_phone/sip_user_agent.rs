@@ -253,7 +253,7 @@ impl SipUserAgent {
         self.outbox.send_reliably(format!("{id} ACK"), to, text);
     }
 
-    pub(super) fn hang_up(&mut self, id: &str) {
+    pub(super) fn hang_up(&mut self, id: &str, headers: &str) {
         let Some(dialog) =
             self.calls.get_mut(id).filter(|dialog| dialog.call.state == TestCallState::Up)
         else {
@@ -261,7 +261,7 @@ impl SipUserAgent {
         };
         dialog.call.state = TestCallState::Ended(CallEndReason::LocalBye);
         dialog.bye_sent_at = Some(Instant::now());
-        self.send_request(id, "BYE", "", "");
+        self.send_request_with(id, "BYE", headers, "", "");
     }
 
     pub(super) fn cancel(&mut self, id: &str) {
