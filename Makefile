@@ -122,9 +122,10 @@ load-cluster: load-programs ## Benchmark replication against etcd: writes per CP
 	tests/packages.sh etcd
 	$(OPTIMISED_DIR)/load-cluster $(LOAD)
 
-load-audio: build ## Benchmark audio quality with PESQ, beside rtpengine and libopus: make load-audio [LOAD="--only Opus"]
+load-audio: packages build ## Benchmark audio quality with PESQ, beside rtpengine and libopus: make load-audio [LOAD="--only Opus"]
 	tests/packages.sh audio-quality
 	tests/python.sh audio_quality main.py $(OPTIMISED_DIR) $(LOAD)
+	$(if $(LOAD),,tests/python.sh audio_quality browser.py $(OPTIMISED_DIR))
 
 load-dtmf: ## Benchmark the CPU that in-band DTMF detection adds to a relayed call leg
 	$(CARGO) run -q $(OPTIMISED) -p media --example talk_cost -- 480 10 InbandDtmf

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -41,6 +41,11 @@ kind: Queue
 name: support
 answer: on-agent
 recording: {recording}
+---
+kind: Agent
+name: anna
+password: anna-secret
+queues: [support]
 """
 AGENTS = """\
 ---
@@ -154,7 +159,7 @@ class Cordboard:
 
     @classmethod
     @contextmanager
-    def start(cls, binaries: Path, calls: int, is_recorded: bool) -> Iterator["Cordboard"]:
+    def start(cls, binaries: Path, calls: int, is_recorded: bool, flags: Sequence[str] = ()) -> Iterator["Cordboard"]:
         """Run a cluster with an agent and a colleague for each call."""
         with TemporaryDirectory() as name:
             cluster = cls(binaries, Path(name))
@@ -163,7 +168,7 @@ class Cordboard:
             config.write_text(CENTRE.format(recording="always" if is_recorded else "never") + agents)
 
             command = [str(binaries / "cordboard"), "dev", f"--dir={name}/cluster", f"--config={config}", "--nodes=1"]
-            command += ["--gateways=1", f"--sip-port={cluster.sip_port}"]
+            command += ["--gateways=1", f"--sip-port={cluster.sip_port}", *flags]
             with running([*command, f"--rtp-port={RTP_FIRST}", f"--rtp-ports={RTP_COUNT}"], log):
                 wait_for("Cordboard", lambda: "\nready" in log.read_text())
                 yield cluster
@@ -175,18 +180,30 @@ class Cordboard:
 
     def connect(self, number: int, caller: Phone, agent: Phone) -> str:
         """Call the queue from a number, and return the name of the agent."""
+        self.dial(number, caller)
+        name = self.agents.answer(agent)
+        self.await_answer(number, caller)
+        return name
+
+    def dial(self, number: int, caller: Phone) -> None:
+        """Call the queue from a number."""
         target = "sip:5000@127.0.0.1"
         invite = self.callers.request("INVITE", target, number, f"To: <{target}>\r\n")
         self.callers.udp.send(with_body(invite, caller.sdp()))
-        name = self.agents.answer(agent)
 
+    def await_answer(self, number: int, caller: Phone) -> None:
+        """Complete a call that an agent answers."""
         call_id = f"Call-ID: {number}\r\n"
         response = self.callers.next_message(lambda it: call_id in it and not it.startswith("SIP/2.0 1"))
         assert response.startswith("SIP/2.0 200"), response
         caller.connect(response)
         contact = re.findall(r"<([^>]+)>", headers(response, "Contact"))[0]
         self.callers.udp.send(with_body(self.callers.request("ACK", contact, number, headers(response, "To"))))
-        return name
+
+    def desk(self) -> str:
+        """Return the address of the web application."""
+        processes = json.loads((self.folder / "cluster" / "dev.json").read_text())
+        return next(f"http://{process['web']}" for process in processes if process["web"])
 
     def call_ids(self) -> dict[int, str]:
         """Return the active calls by their caller."""

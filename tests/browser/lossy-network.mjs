@@ -11,30 +11,37 @@ async function bind(address) {
 
 /**
  * Routes the media of a page through the relay, and exposes its latest peer connection as `peerConnection`. Returns the network's
- * settings: if `dropEvery` is not 0, each direction loses one packet in that many.
+ * settings: if `dropEvery` is not 0, each direction loses one packet in that many. `lossRatio` and `jitterMs` add seeded random faults.
  * @param {import('playwright-core').Page} page
  */
 export async function addLossyNetwork(page) {
-  const network = { dropEvery: 0 };
+  const network = { dropEvery: 0, lossRatio: 0, jitterMs: 0 };
+  let state = 1;
+  // This is the minimal standard generator of Park and Miller.
+  const random = () => (state = state * 48_271 % 2_147_483_647) / 2_147_483_647;
   const lossyLink = () => {
     let packets = 0;
-    return () => !network.dropEvery || ++packets % network.dropEvery !== 0;
+    return (/** @type {() => void} */ deliver) => {
+      if ((network.dropEvery && ++packets % network.dropEvery === 0) || random() < network.lossRatio) return;
+      if (network.jitterMs) setTimeout(deliver, random() * network.jitterMs).unref();
+      else deliver();
+    };
   };
 
   /** Opens a relay to a gateway's RTP port, and returns its own port. @param {string} host @param {number} port */
   async function openRelay(host, port) {
     const front = await bind(host);
-    const [passesUp, passesDown] = [lossyLink(), lossyLink()];
+    const [sendUp, sendDown] = [lossyLink(), lossyLink()];
     /** As in a NAT, each socket of the browser has its own towards the gateway. @type {Map<string, ReturnType<typeof bind>>} */
     const backs = new Map();
     front.on('message', (packet, browser) => {
       if (!browser.address.startsWith('127.')) return;
       const key = `${browser.address}:${browser.port}`;
       const back = backs.get(key) ?? bind(host).then((socket) => socket.on('message', (reply) => {
-        if (passesDown()) front.send(reply, browser.port, browser.address);
+        sendDown(() => front.send(reply, browser.port, browser.address));
       }));
       backs.set(key, back);
-      if (passesUp()) void back.then((socket) => socket.send(packet, port, host));
+      sendUp(() => void back.then((socket) => socket.send(packet, port, host)));
     });
     return front.address().port;
   }
