@@ -138,7 +138,16 @@ fn call_agent(
     ending: Ending,
 ) -> anyhow::Result<()> {
     let handset = Handset::on_line(stage, carrier, customer, Line::Poor(TRUNK_NETWORK))?;
-    let mut call = handset.dial(stage.gateways[1], agent.number, Purpose::Support)?;
+    // Like any carrier, this one tries the other gateway after a refusal.
+    let mut gateways = stage.gateways.into_iter().cycle();
+    let mut call = wait_for("a gateway takes the call", || {
+        let mut call = handset.dial(gateways.next()?, agent.number, Purpose::Support).ok()?;
+        if call.wait_until(PATIENCE_MS, |call| call.sound().is_some()) {
+            return Some(call);
+        }
+        call.hang_up(EndReason::GaveUp);
+        None
+    })?;
     talk(&mut call)?;
 
     match ending {
