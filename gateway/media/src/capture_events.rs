@@ -9,8 +9,8 @@ use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 
 /// The time without RTP after which a leg's audio counts as missing.
 const RTP_MISSING_MS: u64 = 2_000;
-/// The length in samples of a pause that shows voice activity detection, rather than hold or mute.
-const SPEECH_PAUSE_SAMPLES: Range<u32> = 1_600..16_000;
+/// The length in samples of a pause that may come from voice activity detection.
+const SPEECH_PAUSE_SAMPLES: Range<u32> = 1_600..80_000;
 /// A party that has made this many such pauses suppresses silence without sending comfort noise.
 const SPEECH_PAUSES_MIN: u8 = 3;
 /// How much longer than its tone a key press may take to arrive by SIP INFO.

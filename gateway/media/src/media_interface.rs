@@ -319,6 +319,9 @@ pub enum AudioWatch {
     MediaTimeout {
         /// The time without RTP and RTCP after which it has.
         timeout_ms: u32,
+        /// True if the timeout starts only with the party's first packet. After a failover, it is unknown
+        /// whether the party is in a pause of its speech.
+        awaits_first_packet: bool,
     },
 }
 

@@ -2,6 +2,8 @@
 //! classifies packets but does no IO.
 
 mod audio_checks;
+#[cfg(test)]
+mod tests;
 
 use std::net::SocketAddr;
 

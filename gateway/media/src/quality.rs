@@ -88,11 +88,11 @@ impl RatingHistory {
 
     fn rating(&self, packets: PacketCounts, conditions: Conditions) -> AudioRating {
         let Self { worst_mos_x100, worst_at_ms, no_audio_ms, .. } = *self;
-        AudioRating {
-            mos_x100: packets.mos_x100(conditions),
-            worst_mos_x100,
-            worst_at_ms,
-            no_audio_ms,
-        }
+
+        // Time without audio counts with the lowest score.
+        let score = u64::from(packets.mos_x100(conditions));
+        let rated_ms = if score == 0 { 0 } else { packets.expected * u64::from(PACKET_MS) };
+        let mean = (score * rated_ms + 100 * no_audio_ms).checked_div(rated_ms + no_audio_ms);
+        AudioRating { mos_x100: mean.unwrap_or(0) as u16, worst_mos_x100, worst_at_ms, no_audio_ms }
     }
 }

@@ -20,6 +20,8 @@ const NTP_UNIX_OFFSET_SECONDS: u64 = 2_208_988_800;
 /// The longest plausible round-trip time. A longer measurement indicates a clock error and is
 /// ignored.
 const ROUND_TRIP_MS_MAX: u32 = 60_000;
+/// How many packets a sender report may count that have not arrived yet.
+const IN_FLIGHT_PACKETS_MAX: u64 = 25;
 /// About 1 % in the units of a report block.
 const LOSSY_FRACTION_MIN: u8 = 3;
 
@@ -200,7 +202,12 @@ impl RtcpSession {
             self.last_sender = Some(((sender.ntp >> 16) as u32, clock.now_ms));
             let received = self.reception.totals().0;
             let before = self.last_sender_counts.replace((sender.packets, received));
-            is_audio_lost = before.is_some_and(|it| it.0 != sender.packets && it.1 == received);
+            if let Some((sent_before, received_before)) = before {
+                let sent = u64::from(sender.packets.wrapping_sub(sent_before));
+                let arrived = received - received_before;
+                is_audio_lost =
+                    sent > arrived + IN_FLIGHT_PACKETS_MAX || (sent > 0 && arrived == 0);
+            }
         }
         if !is_audio_lost {
             self.sign_of_life_ms = Some(clock.now_ms);

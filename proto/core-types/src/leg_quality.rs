@@ -91,11 +91,13 @@ impl CallLegRecord {
         self.drop_cause() != DropCause::Unspecified
     }
 
-    /// Returns true if the leg could not be connected. An agent who declines a call is no failure.
+    /// Returns true if the leg could not be connected. An agent who declines a call is no failure, but a
+    /// phone that cannot accept its media is.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         let is_phone = matches!(self.role(), LegRole::Agent | LegRole::Supervisor);
-        let is_refused = self.end_cause() == EndCause::Rejected && !is_phone;
+        let is_declined = is_phone && !matches!(self.sip_status, 415 | 488 | 606);
+        let is_refused = self.end_cause() == EndCause::Rejected && !is_declined;
         !self.answered && (self.end_cause().is_fault() || is_refused)
     }
 

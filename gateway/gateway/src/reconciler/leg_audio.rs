@@ -27,7 +27,9 @@ impl LegReconciler {
         let watch = match details.media_timeout_ms {
             _ if !leg.answered => AudioWatch::EarlyMedia,
             0 => AudioWatch::Nothing,
-            timeout_ms => AudioWatch::MediaTimeout { timeout_ms },
+            timeout_ms => {
+                AudioWatch::MediaTimeout { timeout_ms, awaits_first_packet: leg.answered_ms == 0 }
+            }
         };
         if std::mem::replace(&mut details.watch, watch) != watch {
             self.media.watch(key, watch);

@@ -9,7 +9,7 @@ use tokio::{io::Interest, net::UdpSocket, time::timeout};
 
 use crate::{
     TIMEOUT,
-    basic_calls::play_music,
+    basic_calls::{answered_agent, play_music},
     gateway,
     mock_cluster::MockCluster,
     test_sip_peer::{ReceivedSipMessage, SipPeer},
@@ -144,6 +144,8 @@ async fn leg_whose_audio_dies_is_hung_up_after_its_media_timeout() {
     let (cluster, gateway, _carrier) = start().await;
     let mut agent = SipPeer::udp(gateway.sip()).await;
     let (call, ok) = answer(&cluster, &mut agent, "silent").await;
+    let _listener = answered_agent(&cluster, gateway.sip(), call).await;
+    cluster.order(call, 2, LegInstruction::Join(v1::BridgeLeg { leg: 1 }));
     send_audio(&agent, ok.audio_port(), 1, 42).await;
     let hear = v1::HearAudio { media_timeout_seconds: 3, ..Default::default() };
     cluster.order(call, 1, LegInstruction::Hear(hear));

@@ -27,12 +27,13 @@ impl MediaEventLoop {
         self.capture.push_event(capture, now_ms, kind, now_ms.saturating_sub(duration_ms)..now_ms);
     }
 
-    /// Reports the leg at table index `index` to its recording if its audio is missing.
+    /// Counts the missing audio of the leg at table index `index`, and reports it to its recording.
     pub(super) fn capture_missing_rtp(&mut self, now_ms: u64, index: u32) {
+        let has_listener = self.leg_table.subscriber(index, 0).is_some();
         let Some(leg) = self.leg_table.get_mut(index).map(|open_leg| &mut open_leg.leg) else {
             return;
         };
-        if let Some(period_ms) = leg.poll_missing_audio(now_ms)
+        if let Some(period_ms) = leg.poll_missing_audio(now_ms, has_listener)
             && let Some(capture) = &mut leg.capture
         {
             self.capture.push_event(capture, now_ms, CapturedEventKind::MissingRtp, period_ms);

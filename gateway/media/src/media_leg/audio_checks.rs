@@ -9,14 +9,38 @@ use crate::rtcp_session::MediaClockReading;
 
 /// The least time between two `Impaired` events of a leg. Each becomes an entry in the Raft log.
 const IMPAIRMENT_INTERVAL_MS: u64 = 15_000;
+/// A muted phone sends RTCP at least this often.
+const RTCP_INTERVAL_MS_MAX: u64 = 8_000;
 
 impl MediaLeg {
     /// Returns the period up to now in which the remote party's audio has been missing, and counts it.
-    pub(crate) fn poll_missing_audio(&mut self, now_ms: u64) -> Option<Range<u64>> {
+    /// `has_listener` is true if another leg hears this one.
+    pub(crate) fn poll_missing_audio(
+        &mut self,
+        now_ms: u64,
+        has_listener: bool,
+    ) -> Option<Range<u64>> {
         let is_expected = self.is_sending() && !self.watcher.is_early();
-        let period_ms = self.rtp_activity.poll_missing(now_ms, is_expected)?;
-        self.rtcp.incoming.miss_audio(&period_ms);
-        Some(period_ms)
+        let period_ms = self.rtp_activity.poll_missing(now_ms, is_expected);
+
+        let is_holding =
+            self.remote_party.as_ref().is_some_and(|it| !it.remote.direction.remote_receives());
+        let is_needed = !is_holding && (has_listener || self.consumes_own_audio());
+        match &period_ms {
+            Some(_) if self.is_muted(now_ms) => self.rtcp.incoming.forgive_pause(now_ms),
+            Some(period_ms) if is_needed => self.rtcp.incoming.miss_audio(period_ms),
+            None if is_needed => {}
+            Some(_) | None => self.rtcp.incoming.skip_pause(now_ms),
+        }
+        period_ms
+    }
+
+    /// Returns true if the party has sent audio, and now reports by RTCP that it sends none.
+    fn is_muted(&self, now_ms: u64) -> bool {
+        let times = self.rtp_activity.last_packet_ms().zip(self.rtcp.last_sign_of_life_ms());
+        times.is_some_and(|(rtp_ms, rtcp_ms)| {
+            rtcp_ms > rtp_ms && now_ms < rtcp_ms + RTCP_INTERVAL_MS_MAX
+        })
     }
 
     /// Returns the event about early media or the media timeout, if one is due.

@@ -22,13 +22,23 @@ pub(crate) struct IncomingQuality {
     late: u64,
     /// The end of the current interval, and the totals at its start.
     interval: Option<(u64, PacketCounts)>,
-    silence_counted_until_ms: u64,
+    /// The current time without audio, which may yet turn out to be intended.
+    pause_ms: u64,
+    pause_counted_until_ms: u64,
+    last_sequence: u16,
     history: RatingHistory,
 }
 
 impl IncomingQuality {
     /// Notes an audio packet, whose timestamp must count 8 kHz samples.
     pub(crate) fn receive(&mut self, now_ms: u64, header: RtpHeader) {
+        // A party that has only paused continues its sequence numbers, and marks the new talk spurt.
+        let previous = std::mem::replace(&mut self.last_sequence, header.sequence);
+        let pause_ms = std::mem::take(&mut self.pause_ms);
+        if pause_ms > 0 && !(header.marker && header.sequence == previous.wrapping_add(1)) {
+            self.history.add_silence(pause_ms);
+        }
+
         let transit = ((now_ms * SAMPLES_PER_MS) as u32).wrapping_sub(header.timestamp);
         let delay = match self.fastest {
             Some((ssrc, fastest)) if ssrc == header.ssrc && !header.marker => {
@@ -48,9 +58,21 @@ impl IncomingQuality {
 
     /// Counts a period without audio, which may overlap the previous one.
     pub(crate) fn miss_audio(&mut self, period_ms: &Range<u64>) {
-        let from_ms = period_ms.start.max(self.silence_counted_until_ms);
-        self.history.add_silence(period_ms.end.saturating_sub(from_ms));
-        self.silence_counted_until_ms = period_ms.end;
+        let from_ms = period_ms.start.max(self.pause_counted_until_ms);
+        self.pause_ms += period_ms.end.saturating_sub(from_ms);
+        self.pause_counted_until_ms = period_ms.end;
+        self.history.is_impaired = true;
+    }
+
+    /// Notes that nobody has missed the audio since the last call of [`Self::miss_audio`].
+    pub(crate) const fn skip_pause(&mut self, now_ms: u64) {
+        self.pause_counted_until_ms = now_ms;
+    }
+
+    /// Notes that the party has been muted since its last packet.
+    pub(crate) const fn forgive_pause(&mut self, now_ms: u64) {
+        self.pause_ms = 0;
+        self.skip_pause(now_ms);
     }
 
     /// Returns true if the current interval is over.
@@ -85,6 +107,7 @@ impl IncomingQuality {
     /// Returns the rating so far, which includes the unfinished interval.
     pub(crate) fn rating(mut self, totals: (u64, u64), conditions: Conditions) -> AudioRating {
         self.end_interval(0, totals, conditions);
+        self.history.add_silence(self.pause_ms);
         self.history.rating(self.counts(totals), conditions)
     }
 

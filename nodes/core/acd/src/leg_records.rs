@@ -115,6 +115,7 @@ fn leg_record(
     CallLegRecord {
         number: leg.number(),
         call_started_at_ms: call.arrived_at,
+        ended_at_ms: call.orphaned_since.unwrap_or(cx.now),
         role: role.into(),
         agent: agent.map(|agent| cx.router[agent].name().to_string()).unwrap_or_default(),
         team: agent.map(|agent| statistics::team_of(cx, agent)).unwrap_or_default(),

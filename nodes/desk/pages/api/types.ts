@@ -764,6 +764,7 @@ export interface CallLegRecord {
   drop_cause: DropCause;
   failovers: number;
   sip_messages: SipLadderStep[];
+  ended_at_ms: number;
 }
 
 export interface CallList {

@@ -94,5 +94,7 @@ export const refusals = defineMessages({
   unknownNumber: ['the number does not exist or is incomplete', 'die Nummer existiert nicht oder ist unvollständig', 'номер не существует или неполный'],
   forbidden: ['the call was not permitted', 'der Anruf war nicht erlaubt', 'вызов запрещён'],
   blocked: ['the caller ID was blocked as unwanted', 'die Rufnummer wurde als unerwünscht gesperrt', 'номер заблокирован как нежелательный'],
+  unavailable: ['the phone was temporarily unavailable', 'das Telefon war vorübergehend nicht erreichbar', 'абонент временно недоступен'],
+  media: ['there was no common codec or encryption', 'es gab keinen gemeinsamen Codec oder keine gemeinsame Verschlüsselung', 'нет общего кодека или шифрования'],
   declined: ['the call was declined', 'der Anruf wurde abgelehnt', 'вызов отклонён абонентом'],
 });

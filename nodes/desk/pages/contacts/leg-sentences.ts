@@ -15,7 +15,7 @@ const ROUND_TRIP_MS_MIN = 200;
 
 const STATUS_REFUSALS: Record<number, string> = {
   403: refusals.forbidden, 404: refusals.unknownNumber, 410: refusals.unknownNumber, 484: refusals.unknownNumber, 604: refusals.unknownNumber,
-  603: refusals.declined, 607: refusals.blocked, 608: refusals.blocked,
+  480: refusals.unavailable, 415: refusals.media, 488: refusals.media, 606: refusals.media, 603: refusals.declined, 607: refusals.blocked, 608: refusals.blocked,
 };
 const UNKNOWN_NUMBER_CAUSES = [1, 22, 28];
 

@@ -371,7 +371,8 @@ export class Call {
     } else if (this.state !== 'calling') {
       return;
     } else if (status >= 300) {
-      this.failureStatus = status;
+      // The gateway's own 403 is about the agent's permissions.
+      this.failureStatus = status === 403 && response?.get('reason').includes('by the carrier') ? 502 : status;
       return this.terminate();
     }
     this.remoteRinging = status === 180 && !body;

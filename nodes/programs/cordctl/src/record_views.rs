@@ -134,7 +134,7 @@ impl_to_json! { CallLegRecord as it =>
     number, role = it.role().word(), agent: Nullable, team: Nullable, trunk: Nullable,
     codec: Nullable, answered, ended_by = it.ended_by(), end_cause = it.end_cause().word(),
     sip_status: Nullable, q850_cause: Nullable, drop_cause: Nullable = it.drop_cause().word(),
-    failovers, sip_messages,
+    failovers, sip_messages, ended_at_ms,
 }
 
 impl_to_json! { SipLadderStep => at_ms, sent, method, status: Nullable, times }

@@ -168,7 +168,7 @@ fn leg_row(record: &Record) -> Option<NamedValues> {
         ("call_id", columns::call_id(quality.call).into()),
         ("call_started_at", Value::Time(leg.call_started_at_ms)),
         ("leg", count(leg.number)),
-        ("ended_at", Value::Time(record.at_ms)),
+        ("ended_at", Value::Time(leg.ended_at_ms)),
         ("role", leg.role().word().into()),
         ("agent", name(&leg.agent)),
         ("team", name(&leg.team)),

@@ -117,6 +117,7 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::PostgresIndexes(NUMBER_INDEXES),
         Script::Sqlite("DROP VIEW contacts"),
         Script::Portable(include_str!("../migrations/0003_call_legs.sql")),
+        Script::Portable(include_str!("../migrations/0003_call_leg_views.sql")),
         Script::Postgres(include_str!("../migrations/0003_call_legs_postgres.sql")),
     ]),
 ];

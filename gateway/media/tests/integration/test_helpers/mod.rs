@@ -179,7 +179,9 @@ impl TestPhone {
 pub fn next_event(events: &mut MediaEventReceiver) -> media::MediaEvent {
     let mut found = None;
     wait_until("a media event", || {
-        found = events.try_recv().ok();
+        // This event comes whenever a test's phone pauses.
+        found =
+            events.try_recv().ok().filter(|it| !matches!(it, media::MediaEvent::Impaired { .. }));
         found.is_some()
     });
     found.expect("a match should have been found")

@@ -142,11 +142,12 @@ fn next_announcement_at(
     }
 }
 
-/// Sends changed music and caller ID settings to the gateways for the legs that use them.
+/// Sends changed music, caller ID and media timeout settings to the gateways for the legs that use them.
 /// Callers who are waiting in a queue get their new music in `reconcile_call` instead.
 pub(super) fn reconcile_legs(cx: &mut Context, previous: &PreviousConfig) {
     let old = &previous.centre;
     let dials_same = cx.centre.outside == old.outside && cx.centre.number == old.number;
+    let timeout_same = cx.centre.media_timeout_seconds == old.media_timeout_seconds;
     let audio_settings =
         |document: &Queue| (document.music.clone(), document.answer() == AnswerMode::EarlyMusic);
     let music = |queue: QueueKey| {
@@ -158,7 +159,7 @@ pub(super) fn reconcile_legs(cx: &mut Context, previous: &PreviousConfig) {
         .filter(|(key, old)| Some(audio_settings(&old.document)) != music(**key))
         .map(|(key, _)| *key)
         .collect();
-    if dials_same && other_music.is_empty() {
+    if dials_same && timeout_same && other_music.is_empty() {
         return;
     }
 
@@ -176,6 +177,9 @@ pub(super) fn reconcile_legs(cx: &mut Context, previous: &PreviousConfig) {
                 !music_same && Feature::EarlyMedia.is_enabled(cx.cluster_version)
             }
             DesiredLegState::Dial { .. } => !dials_same,
+            DesiredLegState::Hear(_) => {
+                !timeout_same && call.conversation().is_some_and(|it| it.leg == leg.number())
+            }
             _ => false,
         });
 

@@ -308,7 +308,10 @@ impl RandomScenario {
             trace: None,
             command: Kind::AdvanceClock(AdvanceClock {}),
         };
-        idle.apply(clock, &mut idle_out).expect("advancing the clock is accepted");
+        // A command that an earlier release could not even read does not advance the clock.
+        if crate::commands::check(&entry.command, before.cx.cluster_version).is_ok() {
+            idle.apply(clock, &mut idle_out).expect("advancing the clock is accepted");
+        }
         // Earlier releases kept this one change, and their logs must replay to the same state.
         if !self.tenant.cx.calls.undoes_swap(before.cx.cluster_version)
             && let Some((key, _)) = self.tenant.cx.calls.swapped_for_control
@@ -603,6 +606,11 @@ fn timelines_match_the_statistics_under_random_commands() {
                 let (mut entry, mut out) = (scenario.entry(), StateMachineOutput::default());
                 if seed % 4 == 0 && step % 5 == 0 {
                     entry.command = scenario.consultation_command().unwrap_or(entry.command);
+                }
+                if let Kind::EndLeg(end) = &mut entry.command
+                    && seed % 4 == 1
+                {
+                    end.set_cause(crate::EndCause::Failed);
                 }
                 let _ = scenario.tenant.apply(entry, &mut out);
                 scenario.timelines.check(&scenario.tenant, &out.records);

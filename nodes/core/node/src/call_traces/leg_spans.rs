@@ -6,12 +6,12 @@ use telemetry::{SpanAttributeValue, TraceSpan, TraceSpanKind};
 /// Returns a span for each leg that has ended. It names no agent.
 pub(super) fn leg_spans(events: &[Record]) -> impl Iterator<Item = TraceSpan> {
     events.iter().filter_map(|event| match &event.kind {
-        Some(Kind::Sound(record)) => Some(leg_span(event.at_ms, record, record.leg.as_ref()?)),
+        Some(Kind::Sound(record)) => Some(leg_span(record, record.leg.as_ref()?)),
         _ => None,
     })
 }
 
-fn leg_span(ended_ms: u64, record: &MediaQualityRecord, leg: &CallLegRecord) -> TraceSpan {
+fn leg_span(record: &MediaQualityRecord, leg: &CallLegRecord) -> TraceSpan {
     let quality = record.sound.unwrap_or_default();
     let [received, sent] = quality.directions();
     let texts = [
@@ -41,6 +41,7 @@ fn leg_span(ended_ms: u64, record: &MediaQualityRecord, leg: &CallLegRecord) -> 
         .map(|(key, text)| (key, SpanAttributeValue::Text(text.to_owned())))
         .chain(numbers.map(|(key, number)| (key, SpanAttributeValue::Number(number))));
 
+    let ended_ms = leg.ended_at_ms;
     let started_ms = ended_ms.saturating_sub(quality.measured_ms).max(leg.call_started_at_ms);
     TraceSpan {
         name: "leg".to_owned(),

@@ -18,7 +18,7 @@ sql_row! {
         pub(crate) rated: i64 = "CASE WHEN mos_x100 IS NULL THEN 0 ELSE 1 END",
         pub(crate) mos_sum: i64 = "COALESCE(mos_x100, 0)",
         pub(crate) poor: i64 = "CASE WHEN poor_audio THEN 1 ELSE 0 END",
-        pub(crate) dropped: i64 = "CASE problem WHEN 'dropped' THEN 1 ELSE 0 END",
+        pub(crate) dropped: i64 = "CASE WHEN drop_cause <> 'gateway-failed' THEN 1 ELSE 0 END",
         pub(crate) failed: i64 = "CASE problem WHEN 'failed' THEN 1 ELSE 0 END",
         pub(crate) packets_in: i64 = "COALESCE(received_packets, 0)",
         pub(crate) lost_in: i64 = "COALESCE(received_lost, 0)",

@@ -23,7 +23,13 @@ fn call(id: u64, start_ms: u64, agent: &str, lost: u64, drop_cause: DropCause) -
         let sent = RtpStatistics { packets: 3_000, ..Default::default() };
         let sound =
             LegMediaQuality { received: Some(audio), sent: Some(sent), ..Default::default() };
-        let leg = CallLegRecord { number, call_started_at_ms: start_ms, answered: true, ..leg };
+        let leg = CallLegRecord {
+            number,
+            call_started_at_ms: start_ms,
+            ended_at_ms: start_ms + 60_000,
+            answered: true,
+            ..leg
+        };
         let quality = MediaQualityRecord {
             call: id,
             sound: Some(sound),

@@ -11,13 +11,14 @@ use super::*;
 use crate::testing::TestDatabase;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/history-schema.md");
-const VIEWS: [&str; 6] = [
+const VIEWS: [&str; 7] = [
     include_str!("../../migrations/0001_views.sql"),
     include_str!("../../migrations/0001_transcript_views.sql"),
     include_str!("../../migrations/0001_campaign_views.sql"),
     include_str!("../../migrations/0002_views.sql"),
     include_str!("../../migrations/0002_channel_views.sql"),
     include_str!("../../migrations/0003_caller_ids.sql"),
+    include_str!("../../migrations/0003_call_leg_views.sql"),
 ];
 const MARKER: &str = "<!-- The rest is generated from nodes/worker/history-db/migrations with UPDATE_GOLDEN=1. -->\n";
 
@@ -52,6 +53,8 @@ fn reference() -> String {
         for line in lines {
             let (column, comment) = line.split_once(" -- ").unwrap_or((line, ""));
             let column = column.trim().trim_end_matches(',');
+            let alias = column.rsplit_once(" / 100 AS ").filter(|_| !comment.is_empty());
+            let column = alias.map_or(column, |(_, alias)| alias);
             if !column.contains(' ') {
                 assert!(!comment.is_empty(), "{name}.{column} needs a comment");
                 text += &format!("| `{column}` | {comment} |\n");

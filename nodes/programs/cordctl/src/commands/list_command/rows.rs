@@ -32,8 +32,19 @@ macro_rules! json {
 /// Defines the column of a field.
 macro_rules! column {
     // Protobuf has no type for a ratio, so it is known by its name.
-    (share $header:literal Text {}) => {
-        TableColumn::<Self>::percentage($header, |row| scaled(row.0.share, 1_000.0))
+    (share $header:literal Text {}) => { column!(@ratio share $header) };
+    (received_loss $header:literal Text {}) => { column!(@ratio received_loss $header) };
+    (received_late $header:literal Text {}) => { column!(@ratio received_late $header) };
+    (sent_loss $header:literal Text {}) => { column!(@ratio sent_loss $header) };
+    (@ratio $name:ident $header:literal) => {
+        TableColumn::<Self>::percentage($header, |row| scaled(row.0.$name, 1_000.0))
+    };
+    // These are 0 if they are unknown, and a round trip is too short to be shown in seconds.
+    (sip_status $header:literal Count {}) => { column!(@known sip_status $header) };
+    (q850_cause $header:literal Count {}) => { column!(@known q850_cause $header) };
+    (round_trip_ms $header:literal Duration {}) => { column!(@known round_trip_ms "ROUND TRIP MS") };
+    (@known $name:ident $header:literal) => {
+        TableColumn::<Self>::count($header, |row| unless_unset(row.0.$name.into()))
     };
     ($name:ident $header:literal Count {}) => {
         TableColumn::<Self>::count($header, |row| Some(row.0.$name.into()))
@@ -105,9 +116,9 @@ macro_rules! lists {
 
 with_query_lists!(lists);
 
-/// A time that is 0 is not set.
-fn unless_unset(time_ms: u64) -> Option<u64> {
-    (time_ms != 0).then_some(time_ms)
+/// A time or a code that is 0 is not set.
+fn unless_unset(number: u64) -> Option<u64> {
+    (number != 0).then_some(number)
 }
 
 /// Writes a nested message as JSON, which a program can parse whatever its texts contain.

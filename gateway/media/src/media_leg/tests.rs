@@ -1,0 +1,84 @@
+//! Which pauses of a remote party count as time without audio.
+
+use std::net::SocketAddr;
+
+use super::*;
+use crate::media_interface::MediaDirection;
+use crate::rtcp::{CNAME_BYTES, RtcpCompoundPacket, RtcpSenderInfo};
+
+const PHONE: SocketAddr =
+    SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 4_000);
+
+/// What the phone does from second 5 to second 25. Before and after, it talks.
+#[derive(Clone, Copy, Default)]
+struct Pause {
+    /// The phone sends its packets, but they are lost.
+    is_outage: bool,
+    sends_rtcp: bool,
+    marks_talk_spurt: bool,
+    is_hold: bool,
+    is_unheard: bool,
+}
+
+/// Returns the seconds without audio, and the MOS.
+fn rate(pause: Pause) -> (u64, u16) {
+    let mut leg = MediaLeg::new(MediaLegId { call: 1, leg: 1 }, [1; 12]);
+    let endpoint = RtpEndpoint { rtcp: Some(PHONE), ..RtpEndpoint::new(PHONE, Codec::Pcma) };
+    let clock = |now_ms| MediaClockReading { now_ms, unix_ms: now_ms };
+    let mut sequence = 0_u16;
+    for now_ms in (0..30_000).step_by(20) {
+        let is_paused = (5_000..25_000).contains(&now_ms);
+        let direction =
+            if is_paused && pause.is_hold { MediaDirection::SendOnly } else { endpoint.direction };
+        leg.connect(now_ms, RtpEndpoint { direction, ..endpoint });
+
+        sequence += u16::from(!is_paused || pause.is_outage);
+        let marker = now_ms == 25_000 && pause.marks_talk_spurt;
+        let header =
+            RtpHeader { marker, payload_type: 8, sequence, timestamp: now_ms as u32 * 8, ssrc: 1 };
+        if !is_paused {
+            let packet = [&header.to_bytes()[..], &[0; 160]].concat();
+            let received = leg.receive(now_ms, PHONE, &packet);
+            leg.rtp_activity.receive(now_ms, received);
+        }
+        if pause.sends_rtcp && now_ms % 5_000 == 1_000 {
+            let sender =
+                Some(RtcpSenderInfo { ntp: 0, timestamp: 0, packets: sequence.into(), octets: 0 });
+            let report = RtcpCompoundPacket {
+                ssrc: 1,
+                sender,
+                block: None,
+                cname: [b'a'; CNAME_BYTES],
+                bye: false,
+            };
+            let mut out = [0; COMPOUND_BYTES_MAX];
+            let length = report.write(&mut out);
+            leg.receive_rtcp(clock(now_ms), PHONE, &out[..length]);
+        }
+        leg.poll_missing_audio(now_ms, !(is_paused && pause.is_unheard));
+    }
+    let rating = leg.quality(clock(30_000)).expect("the leg has carried audio").received;
+    ((rating.no_audio_ms + 500) / 1_000, rating.mos_x100)
+}
+
+#[test]
+fn audio_that_stops_lowers_the_mos() {
+    let outage = Pause { is_outage: true, ..Pause::default() };
+    for pause in [Pause::default(), outage, Pause { sends_rtcp: true, ..outage }] {
+        let (seconds, mos_x100) = rate(pause);
+        assert!(seconds == 20 && mos_x100 < 250, "{seconds} s, {mos_x100}");
+    }
+}
+
+#[test]
+fn mute_hold_silence_suppression_and_listening_are_no_fault() {
+    for (name, pause) in [
+        ("mute", Pause { sends_rtcp: true, ..Pause::default() }),
+        ("silence suppression", Pause { marks_talk_spurt: true, ..Pause::default() }),
+        ("hold", Pause { is_hold: true, ..Pause::default() }),
+        ("listening", Pause { is_unheard: true, ..Pause::default() }),
+    ] {
+        let (seconds, mos_x100) = rate(pause);
+        assert!(seconds == 0 && mos_x100 > 430, "{name}: {seconds} s, {mos_x100}");
+    }
+}
