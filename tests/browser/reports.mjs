@@ -161,6 +161,15 @@ async function checkResend(page) {
   await waitVisible(page.getByRole('alert').getByText('there is no e-mail to resend'));
 }
 
+/** @param {Page} page @param {boolean} seesTrunks */
+async function checkCallQuality(page, seesTrunks) {
+  await openTab(page, 'Call quality');
+  await waitForRow(page, 'Agents, worst first', /^Anna Lindqvist /);
+  await waitVisible(region(page, 'Calls with problems'));
+  await region(page, 'Trunks, worst first').waitFor({ state: seesTrunks ? 'visible' : 'detached' });
+  await assertAccessible(page, 'reports-call-quality');
+}
+
 /** Runs checks as another user. @param {string} name @param {string} tab @param {(page: Page) => Promise<void>} check */
 async function asUser(name, tab, check) {
   const page = await logInAs(name, tab);
@@ -178,13 +187,14 @@ await runScenario(async () => {
     await assertAccessible(page, 'reports-heat-map');
     assert.match(await download(page, 'Offered by weekday and hour'), /^\ufeffOffered,00:00,01:00,.*\r\nMonday,0,/);
     await checkAgentActivity(page);
+    await checkCallQuality(page, true);
     await checkResend(page);
     await checkContactFilters(page);
   });
 
   await asUser('aldo', '', async (page) => {
     await waitForRow(page, 'Logins, logouts and breaks', /^Anna Lindqvist Team North Logged in/);
-    assert.deepEqual(await tabs(page).allInnerTexts(), ['Agent activity', 'Categories', 'Saved']);
+    assert.deepEqual(await tabs(page).allInnerTexts(), ['Agent activity', 'Categories', 'Call quality', 'Saved']);
     await choose(page, 'Agent', 'Anna Lindqvist');
     await page.getByRole('rowheader', { name: 'boris' }).first().waitFor({ state: 'detached' });
   });
@@ -199,6 +209,7 @@ await runScenario(async () => {
     await openTab(page, 'Agent activity');
     await waitForRow(page, 'Logins, logouts and breaks', 'Anna Lindqvist');
     assert.equal(await page.getByRole('rowheader', { name: 'boris' }).count() + await tabs(page).getByText('Scheduled').count(), 0);
+    await checkCallQuality(page, false);
   });
 
   // Without a history database, the statistics open first, and the heat map uses them.
