@@ -40,6 +40,8 @@ pub(crate) const FIELD_TEAM: [FieldAgent; 3] = [
 ];
 const TRUNK: &str = "budget";
 const TRUNK_NETWORK: Network = Network::Lossy { one_in: 12 };
+/// A phone that has restarted gives this answer when the gateway asks about a silent call.
+const UNKNOWN_CALL_STATUS: u16 = 481;
 const TALK_MS: u64 = 5_000;
 /// This outlasts the media timeout, and the check of a silent party.
 const PATIENCE_MS: u64 = 45_000;
@@ -79,6 +81,7 @@ impl Ending {
 /// Plays all calls of the team, and returns when they have ended.
 pub(crate) fn work_in_the_field(stage: &Stage<'_>, site: &Site) -> anyhow::Result<()> {
     let carrier = &super::phone(site.budget_carrier(), SIP_PORT)?;
+    carrier.set_options_status(UNKNOWN_CALL_STATUS);
     stage.ledger.write(TRUNK, Event::BadNetwork { kind: "trunk".to_owned() });
     thread::scope(|scope| {
         for agent in &FIELD_TEAM {
@@ -91,6 +94,7 @@ pub(crate) fn work_in_the_field(stage: &Stage<'_>, site: &Site) -> anyhow::Resul
 
 fn work(stage: &Stage<'_>, carrier: &SipTestPhone, agent: &FieldAgent) -> anyhow::Result<()> {
     let phone = super::phone(stage.ip, 0)?;
+    phone.set_options_status(UNKNOWN_CALL_STATUS);
     let handset = Handset::on_line(stage, &phone, agent.name, Line::Poor(agent.network))?;
     phone.register(stage.gateways[0], agent.name, PASSWORD)?;
     stage.ledger.write(agent.name, Event::BadNetwork { kind: "agent".to_owned() });
