@@ -44,7 +44,7 @@ impl IncomingQuality {
             Some((ssrc, fastest)) if ssrc == header.ssrc && !header.marker => {
                 transit.wrapping_sub(fastest).cast_signed()
             }
-            // A jitter buffer starts anew with each talk spurt.
+            // A jitter buffer restarts with each talk spurt.
             Some(_) | None => 0,
         };
 
