@@ -92,7 +92,7 @@ impl LegReconciler {
         // agent's phone, because a BYE may be waiting to be delivered to it.
         if !leg.is_active() {
             if matches!(order.want, Some(LegInstruction::Yield(it)) if it.is_reached) {
-                self.stop_prompts(key);
+                self.stop_generating_audio(key);
             }
             return self.set_phone_routes(now_ms, id, order.ways);
         }

@@ -335,11 +335,14 @@ impl LegReconciler {
         self.yielded.push_back((now_ms + YIELD_GRACE_MS, key, generation));
     }
 
-    /// Stops playing to a yielded leg that the new gateway has reached, because a party that gets two
-    /// streams may keep the wrong one. The relay continues for a party that has not moved yet.
-    pub(super) fn stop_prompts(&mut self, key: MediaLegId) {
+    /// Stops the prompts and the mix of a yielded leg that the new gateway has reached, because a party
+    /// that gets two streams may keep the wrong one. A relay continues: it ends when its source moves.
+    pub(super) fn stop_generating_audio(&mut self, key: MediaLegId) {
         let Some(leg) = self.legs.get(&key).filter(|leg| leg.port.is_some()) else { return };
-        let relay = AudioSources { prompt: None, ..AudioSources::clone(&leg.audio_sources) };
+        let relay = match leg.audio_sources.legs.len() {
+            1 => AudioSources { prompt: None, ..AudioSources::clone(&leg.audio_sources) },
+            _ => AudioSources::default(),
+        };
         self.set_audio_sources(key, &Arc::new(relay));
         self.media.announce(key, u32::MAX, &[], false);
     }

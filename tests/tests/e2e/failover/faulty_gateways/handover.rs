@@ -1,10 +1,12 @@
 //! Calls that begin or are answered while their gateway is draining.
 
+use std::net::SocketAddr;
+
 use anyhow::ensure;
 use nix::sys::signal::Signal;
 use tests::{
     condition_polling::wait_for,
-    fixtures::call_fixture::CallParticipant,
+    fixtures::call_fixture::{CallFixture, CallParticipant},
     phones::sip_test_phone::{CallAnswerPolicy, TestCallState},
 };
 
@@ -27,10 +29,32 @@ fn caller_who_is_answered_at_the_handover_gets_no_more_music() -> anyhow::Result
     calls.anna.phone.wait_reinvited(1)?;
     calls.check_two_way_audio(&call, &calls.anna, &ringing)?;
 
-    // An SBC that gets two streams may pass on either, and answer to the wrong one.
+    check_single_stream(calls, moved.media)
+}
+
+#[test]
+fn conference_that_moves_is_mixed_by_one_gateway() -> anyhow::Result<()> {
+    let it = Installation::start()?;
+    let calls = &it.calls;
+    let (call, _) = calls.connect_to_anna()?;
+    let id = calls.call_id()?;
+    calls.call_command(&["consult", &id, "anna", "agent:boris"])?;
+    calls.boris.send_tone(&calls.boris.wait_for_new_call(0)?.id)?;
+    calls.anna.wait_to_hear(&[&calls.boris], &[&calls.customer])?;
+    calls.call_command(&["conference", &id, "anna"])?;
+    calls.customer.wait_to_hear(&[&calls.anna, &calls.boris], &[])?;
+
+    it.gateways[0].signal(Signal::SIGTERM)?;
+    let moved = calls.customer.phone.wait(&call, "the call moves", |it| it.moved_at.is_some())?;
+    calls.customer.rtp.clear();
+    check_single_stream(calls, moved.media)
+}
+
+/// An SBC that gets two streams may pass on either, and answer to the wrong one.
+fn check_single_stream(calls: &CallFixture, source: Option<SocketAddr>) -> anyhow::Result<()> {
     calls.cluster.query_until(&["gateway", "list"], |list| list[0]["up"] == false)?;
     let packets = calls.customer.rtp.received();
-    let overlap_ms = 20 * packets.iter().filter(|it| Some(it.from) != moved.media).count();
+    let overlap_ms = 20 * packets.iter().filter(|it| Some(it.from) != source).count();
     eprintln!("the previous gateway sent {overlap_ms} ms of audio after the move");
     ensure!(overlap_ms < 1_000, "{overlap_ms} ms");
     Ok(())
