@@ -107,6 +107,7 @@ async fn connected_call_fails_over_and_the_old_gateway_sends_no_bye() {
         LegInstruction::Gone(ReleaseLeg { sip_status: 480, reason: String::new() }),
     );
     let bye = agent.expect("BYE").await;
+    assert!(!bye.0.contains("cause=480"), "{}", bye.0);
     agent.send(&bye.response("200 OK", "", "")).await;
     let ended = |kind: &Kind| {
         matches!(kind, Kind::EndLeg(e) if (e.call, e.leg, e.tenure) == (call, 2, 2)).then_some(())

@@ -258,6 +258,8 @@ impl SharedEndpointState {
         status: u16,
         reason: &str,
     ) {
+        // These say why a call was not answered, and a carrier would count the call as failed.
+        let status = if matches!(status, 480 | 487) { 0 } else { status };
         self.send_bye(now, leg, dialog, |out| message_writer::reason(out, status, reason));
     }
 
