@@ -8,6 +8,12 @@ const POOR_MOS_X100: u32 = 400;
 const POOR_INTERVAL_MOS_X100: u32 = 260;
 const POOR_NO_AUDIO_MS: u64 = 5_000;
 
+/// Converts a stored MOS, which is 0 if it is unknown.
+#[must_use]
+pub fn mos(mos_x100: u32) -> Option<f64> {
+    (mos_x100 > 0).then(|| f64::from(mos_x100) / 100.0)
+}
+
 impl RtpStatistics {
     /// Returns true if the audio in this direction was poor, or missing for a while.
     #[must_use]

@@ -35,6 +35,7 @@ pub mod trunk_variables;
 
 pub use caller_id_spellings::caller_id_spellings;
 pub use channel_settings::{ConversationTimeouts, NO_INTERRUPTIONS};
+pub use leg_quality::mos;
 pub use phone_extensions::split_extension;
 pub use phone_numbers::{
     dialled_digits, number_key, number_spellings, strip_formatting, with_plus_sign,

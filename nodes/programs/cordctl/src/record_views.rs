@@ -7,6 +7,7 @@ mod record_descriptions;
 
 use std::collections::BTreeMap;
 
+use proto::mos;
 use proto::v1::{
     AgentRecord, AlertRecord, AttemptStage, AuditRecord, CallEventRecord, CallLegRecord,
     CallOutcome, CallPart, CallRecord, CallSegment, CallVariable, CampaignAttemptRecord, Candidate,
@@ -138,10 +139,6 @@ impl_to_json! { CallLegRecord as it =>
 }
 
 impl_to_json! { SipLadderStep => at_ms, sent, method, status: Nullable, times }
-
-fn mos(mos_x100: u32) -> Option<f64> {
-    (mos_x100 > 0).then(|| f64::from(mos_x100) / 100.0)
-}
 
 impl ToJson for MediaQualityRecord {
     fn to_json(&self) -> Json {

@@ -3,7 +3,7 @@
 pub(crate) mod totals;
 
 use api_types::{
-    TenantName,
+    TenantName, mos,
     v1::{
         CallLegRecord, ContactLeg, LegAudio, LegMediaQuality, LegSipMessage, Record, RtpStatistics,
         SipLadderStep, record::Kind,
@@ -105,11 +105,6 @@ pub(crate) async fn of_call(db: &Database, call: &[Value; 3]) -> Result<Vec<Cont
         WHERE tenant = $1 AND call_id = $2 AND call_started_at = $3 ORDER BY leg LIMIT 1000";
     let rows: Vec<LegRow> = db.fetch_all(sql, call).await?;
     Ok(rows.into_iter().map(LegRow::into_leg).collect())
-}
-
-/// Converts a stored MOS, which is 0 if it is unknown.
-pub(crate) fn mos(mos_x100: u32) -> Option<f64> {
-    (mos_x100 > 0).then(|| f64::from(mos_x100) / 100.0)
 }
 
 impl LegRow {

@@ -1,8 +1,7 @@
 //! Describes how a call leg ended and sounded, for `cordctl call explain`.
 
+use proto::mos;
 use proto::v1::{CallLegRecord, EndCause, MediaQualityRecord, RtpStatistics};
-
-use super::mos;
 
 pub(super) fn describe_leg(record: &MediaQualityRecord) -> Vec<String> {
     let party = if record.party.is_empty() { "the caller" } else { &record.party };

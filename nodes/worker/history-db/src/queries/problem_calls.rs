@@ -1,6 +1,7 @@
 //! Lists the legs that were dropped, failed or had poor audio, newest first. They have a partial index,
 //! so the cost of a page does not depend on the number of good calls.
 
+use api_types::mos;
 use api_types::v1::{
     HistoryPagePosition, HistoryQueryTask, ListProblemCallsRequest, ListProblemCallsResponse,
     ProblemCall,
@@ -8,7 +9,7 @@ use api_types::v1::{
 
 use super::{cut_page, not_migrated, tenant_of};
 use crate::{
-    Database, Error, call_legs::mos, migrations::CALL_LEG_SCHEMA, statement::Statement,
+    Database, Error, migrations::CALL_LEG_SCHEMA, statement::Statement,
     visibility::is_contact_visible,
 };
 
