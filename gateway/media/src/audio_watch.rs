@@ -48,11 +48,9 @@ impl AudioWatcher {
                 let was_arriving = std::mem::replace(&mut self.has_early_media, is_arriving);
                 (is_arriving != was_arriving).then_some(MediaEvent::EarlyMedia { key, is_arriving })
             }
-            AudioWatch::MediaTimeout { timeout_ms, awaits_first_packet } => {
+            AudioWatch::MediaTimeout { timeout_ms } => {
                 // Without RTCP, a party that suppresses silence cannot be told from one that is gone.
-                let may_be_pausing =
-                    is_suppressing_silence || (awaits_first_packet && last_rtp_ms.is_none());
-                if !is_sending || (may_be_pausing && last_rtcp_ms.is_none()) {
+                if !is_sending || (is_suppressing_silence && last_rtcp_ms.is_none()) {
                     self.since_ms = now_ms;
                 }
                 let alive_ms = last_rtp_ms.max(last_rtcp_ms).unwrap_or(0).max(self.since_ms);
@@ -79,10 +77,7 @@ mod tests {
     };
 
     fn first_timeout_ms(activity: impl Fn(u64) -> Activity) -> Option<u64> {
-        let mut watcher = AudioWatcher::new(
-            0,
-            AudioWatch::MediaTimeout { timeout_ms: 10_000, awaits_first_packet: true },
-        );
+        let mut watcher = AudioWatcher::new(0, AudioWatch::MediaTimeout { timeout_ms: 10_000 });
         (5_000..90_000).step_by(100).find(|ms| watcher.poll(*ms, KEY, activity(*ms)).is_some())
     }
 
@@ -97,11 +92,7 @@ mod tests {
         let suppressing = Activity { is_suppressing_silence: true, ..SILENT };
         assert_eq!(first_timeout_ms(|_| suppressing), None);
 
-        assert_eq!(
-            first_timeout_ms(|_| Activity { last_rtp_ms: None, ..SILENT }),
-            None,
-            "a failover"
-        );
+        assert_eq!(first_timeout_ms(|_| Activity { last_rtp_ms: None, ..SILENT }), Some(10_000));
 
         let gone_in_a_pause = Activity { last_rtcp_ms: Some(6_000), ..suppressing };
         assert_eq!(first_timeout_ms(|_| gone_in_a_pause), Some(16_000));

@@ -61,9 +61,18 @@ pub(crate) struct RtpActivity {
     /// The sequence number and the timestamp of the last audio packet.
     last_audio: Option<(u16, u32)>,
     speech_pauses: u8,
+    has_sent_comfort_noise: bool,
 }
 
 impl RtpActivity {
+    /// Continues the stream of a party that has been sending to another gateway.
+    pub(crate) const fn resume(&mut self, now_ms: u64, pauses_silently: bool) {
+        self.last_packet_ms = Some(now_ms);
+        if pauses_silently {
+            self.speech_pauses = SPEECH_PAUSES_MIN;
+        }
+    }
+
     pub(crate) fn receive(&mut self, now_ms: u64, received: ReceivedPacket<'_>) {
         if let ReceivedPacket::Audio { header, .. } = received
             && let Some((sequence, timestamp)) =
@@ -83,8 +92,14 @@ impl RtpActivity {
             ReceivedPacket::Dtmf { .. } => self.is_suppressing_silence,
             _ => return,
         };
+        self.has_sent_comfort_noise |= self.is_suppressing_silence;
         self.last_ms = Some(now_ms);
         self.last_packet_ms = Some(now_ms);
+    }
+
+    /// Returns true if the party has ever suppressed silence.
+    pub(crate) const fn has_suppressed_silence(&self) -> bool {
+        self.has_sent_comfort_noise || self.suppresses_silence()
     }
 
     /// Returns true if the party may be sending nothing because nobody speaks.

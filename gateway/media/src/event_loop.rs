@@ -121,6 +121,10 @@ pub(crate) enum MediaCommand {
         key: MediaLegId,
         watch: AudioWatch,
     },
+    Resume {
+        key: MediaLegId,
+        pauses_silently: bool,
+    },
     Play {
         key: MediaLegId,
         announcement: Option<AnnouncementPlayback>,
@@ -390,6 +394,10 @@ impl MediaEventLoop {
             MediaCommand::Watch { key, watch } => {
                 let open_leg = self.leg_table.find_open_mut(key);
                 open_leg.map(|(_, it)| it.leg.watcher = AudioWatcher::new(now_ms, watch))
+            }
+            MediaCommand::Resume { key, pauses_silently } => {
+                let open_leg = self.leg_table.find_open_mut(key);
+                open_leg.map(|(_, it)| it.leg.rtp_activity.resume(now_ms, pauses_silently))
             }
             MediaCommand::Play { key, announcement, missing } => {
                 self.context.counters.add(MediaCounter::PromptsMissing, missing);

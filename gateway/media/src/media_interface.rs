@@ -267,6 +267,8 @@ impl std::fmt::Debug for WebrtcParameters {
 /// The media quality statistics of a leg in both directions. Values that are unknown are `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QualityReport {
+    /// True if the party sends neither RTP nor RTCP while nobody speaks.
+    pub pauses_silently: bool,
     /// The number of RTP packets received from the remote party.
     pub packets_received: u64,
     /// The number of incoming RTP packets that were lost.
@@ -319,9 +321,6 @@ pub enum AudioWatch {
     MediaTimeout {
         /// The time without RTP and RTCP after which it has.
         timeout_ms: u32,
-        /// True if the timeout starts only with the party's first packet. After a failover, it is unknown
-        /// whether the party is in a pause of its speech.
-        awaits_first_packet: bool,
     },
 }
 
@@ -393,7 +392,8 @@ pub enum MediaEvent {
         /// The leg that receives nothing.
         key: MediaLegId,
     },
-    /// A leg's audio has been impaired since its last such event, which was at least 15 seconds ago.
+    /// A leg's audio has been impaired since its last such event, which was at least 15 seconds ago, or
+    /// [`QualityReport::pauses_silently`] has changed.
     Impaired {
         /// The leg.
         key: MediaLegId,
@@ -468,6 +468,9 @@ pub trait MediaBackend: Send + Sync {
     fn pause(&self, key: MediaLegId, cause: PauseCause, effect: Option<PauseEffect>);
     /// Selects the events about the leg's incoming audio. A media timeout counts from this call.
     fn watch(&self, key: MediaLegId, watch: AudioWatch);
+    /// Notes that the party has been sending to another gateway, which reported
+    /// [`QualityReport::pauses_silently`].
+    fn resume(&self, key: MediaLegId, pauses_silently: bool);
     /// Plays the prompts in `parts` once, like an announcement that has no ID. A change of the leg's
     /// sources does not end it.
     fn play(&self, key: MediaLegId, parts: &[String]);

@@ -87,6 +87,7 @@ pub(crate) struct MediaLeg {
     pub(crate) watcher: AudioWatcher,
     /// The earliest time for the next `Impaired` event.
     next_impairment_ms: u64,
+    reported_silent_pauses: bool,
     pub(crate) pause: LegPause,
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
     /// ends.
@@ -177,6 +178,7 @@ impl MediaLeg {
             rtp_activity: RtpActivity::default(),
             watcher: AudioWatcher::default(),
             next_impairment_ms: 0,
+            reported_silent_pauses: false,
             pause: LegPause::default(),
             last_announcement: None,
             dtmf_receiver: None,

@@ -434,6 +434,10 @@ impl MediaBackend for MediaPlane {
         self.shared.send(key, MediaCommand::Watch { key, watch });
     }
 
+    fn resume(&self, key: MediaLegId, pauses_silently: bool) {
+        self.shared.send(key, MediaCommand::Resume { key, pauses_silently });
+    }
+
     fn pause(&self, key: MediaLegId, cause: PauseCause, effect: Option<PauseEffect>) {
         self.shared.send(key, MediaCommand::Pause { key, cause, effect });
     }

@@ -275,6 +275,7 @@ impl RtcpSession {
         let conditions = self.conditions(clock, codec);
         let to_ms = |jitter| jitter / codec.units_per_ms();
         QualityReport {
+            pauses_silently: false,
             packets_received,
             packets_lost,
             jitter_ms: self.reception.jitter().map(to_ms),

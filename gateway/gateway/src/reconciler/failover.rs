@@ -200,6 +200,7 @@ impl LegReconciler {
                     self.return_unless_reached(now_ms, id);
                 }
                 self.anchor_media(now_ms, key, id, takeover.may_return);
+                self.media.resume(key, takeover.pauses_silently);
                 self.set_phone_routes(now_ms, id, routes);
                 self.reachability_deadlines.push_back((now_ms + UNREACHABLE_AFTER_MS, key));
             }

@@ -27,9 +27,7 @@ impl LegReconciler {
         let watch = match details.media_timeout_ms {
             _ if !leg.answered => AudioWatch::EarlyMedia,
             0 => AudioWatch::Nothing,
-            timeout_ms => {
-                AudioWatch::MediaTimeout { timeout_ms, awaits_first_packet: leg.answered_ms == 0 }
-            }
+            timeout_ms => AudioWatch::MediaTimeout { timeout_ms },
         };
         if std::mem::replace(&mut details.watch, watch) != watch {
             self.media.watch(key, watch);
@@ -73,6 +71,7 @@ impl LegReconciler {
             leg: key.leg,
             owner_epoch: leg.owner_epoch,
             quality: Some(self.media_quality(quality)),
+            pauses_silently: quality.pauses_silently,
         };
         self.submit(tenant, Kind::ReportLegQuality(report), CommandUrgency::Deferred, None);
     }

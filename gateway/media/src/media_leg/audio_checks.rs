@@ -59,11 +59,21 @@ impl MediaLeg {
         self.rtcp.end_due_interval(clock, self.remote_party.as_ref()?.remote.codec);
         // The next gateway would find a party that has never sent anything just as silent.
         self.rtp_activity.last_packet_ms()?;
-        if clock.now_ms < self.next_impairment_ms || !self.rtcp.take_impairment() {
+        let has_changed = self.pauses_silently() != self.reported_silent_pauses;
+        if !has_changed && (clock.now_ms < self.next_impairment_ms || !self.rtcp.take_impairment())
+        {
             return None;
         }
+
+        let quality = self.quality(clock)?;
+        self.reported_silent_pauses = quality.pauses_silently;
         self.next_impairment_ms = clock.now_ms + IMPAIRMENT_INTERVAL_MS;
-        Some(MediaEvent::Impaired { key: self.key, quality: self.quality(clock)? })
+        Some(MediaEvent::Impaired { key: self.key, quality })
+    }
+
+    /// Changes at most twice, because both of its facts are permanent.
+    fn pauses_silently(&self) -> bool {
+        self.rtp_activity.has_suppressed_silence() && self.rtcp.last_sign_of_life_ms().is_none()
     }
 
     /// Returns the leg's statistics. Returns `None` if the leg was never connected, or if it lasted less
@@ -74,7 +84,8 @@ impl MediaLeg {
             return None;
         }
         let codec = self.remote_party.as_ref()?.remote.codec;
-        Some(QualityReport { measured_ms, ..self.rtcp.quality(clock, codec) })
+        let pauses_silently = self.pauses_silently();
+        Some(QualityReport { measured_ms, pauses_silently, ..self.rtcp.quality(clock, codec) })
     }
 
     fn is_sending(&self) -> bool {

@@ -18,6 +18,8 @@ struct Pause {
     marks_talk_spurt: bool,
     is_hold: bool,
     is_unheard: bool,
+    /// The leg comes from another gateway at second 5, with this report of silent pauses.
+    failover: Option<bool>,
 }
 
 /// Returns the seconds without audio, and the MOS.
@@ -27,6 +29,10 @@ fn rate(pause: Pause) -> (u64, u16) {
     let clock = |now_ms| MediaClockReading { now_ms, unix_ms: now_ms };
     let mut sequence = 0_u16;
     for now_ms in (0..30_000).step_by(20) {
+        if let Some(pauses_silently) = pause.failover.filter(|_| now_ms == 5_000) {
+            leg = MediaLeg::new(leg.key, [1; 12]);
+            leg.rtp_activity.resume(now_ms, pauses_silently);
+        }
         let is_paused = (5_000..25_000).contains(&now_ms);
         let direction =
             if is_paused && pause.is_hold { MediaDirection::SendOnly } else { endpoint.direction };
@@ -64,7 +70,8 @@ fn rate(pause: Pause) -> (u64, u16) {
 #[test]
 fn audio_that_stops_lowers_the_mos() {
     let outage = Pause { is_outage: true, ..Pause::default() };
-    for pause in [Pause::default(), outage, Pause { sends_rtcp: true, ..outage }] {
+    let moved = Pause { failover: Some(false), ..outage };
+    for pause in [Pause::default(), outage, Pause { sends_rtcp: true, ..outage }, moved] {
         let (seconds, mos_x100) = rate(pause);
         assert!(seconds == 20 && mos_x100 < 250, "{seconds} s, {mos_x100}");
     }
@@ -75,6 +82,11 @@ fn mute_hold_silence_suppression_and_listening_are_no_fault() {
     for (name, pause) in [
         ("mute", Pause { sends_rtcp: true, ..Pause::default() }),
         ("silence suppression", Pause { marks_talk_spurt: true, ..Pause::default() }),
+        (
+            "mute at a failover",
+            Pause { sends_rtcp: true, failover: Some(false), ..Pause::default() },
+        ),
+        ("pause at a failover", Pause { failover: Some(true), ..Pause::default() }),
         ("hold", Pause { is_hold: true, ..Pause::default() }),
         ("listening", Pause { is_unheard: true, ..Pause::default() }),
     ] {

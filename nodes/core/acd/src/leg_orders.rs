@@ -66,6 +66,7 @@ pub(crate) fn build_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, route
             former_sip: previous.to_string(),
             rang,
             may_return,
+            pauses_silently: leg.quality.as_ref().is_some_and(|it| it.pauses_silently),
         }
     });
 

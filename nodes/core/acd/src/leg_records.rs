@@ -18,7 +18,9 @@ pub(crate) fn report_leg_quality(cx: &mut Context, report: &ReportLegQuality) ->
     let (key, leg) = cx.calls.resolve_leg(report.call, report.leg, report.owner_epoch)?;
     let row = cx.calls[key].leg_mut(leg).expect("the resolved leg exists");
     if let Some(quality) = report.quality {
-        row.quality.get_or_insert_default().update(report.owner_epoch, quality);
+        let saved = row.quality.get_or_insert_default();
+        saved.update(report.owner_epoch, quality);
+        saved.pauses_silently = report.pauses_silently;
     }
     Ok(CommandAccepted)
 }
@@ -112,6 +114,8 @@ fn leg_record(
 
     let LegReport { trunk, codec, sip_messages, .. } =
         end.report.as_deref().cloned().unwrap_or_default();
+    // A phone's 480 without ringing means do not disturb, but a carrier's means an absent subscriber.
+    let is_absent = !trunk.is_empty() && end.sip_status == 480 && end.cause() == EndCause::Busy;
     CallLegRecord {
         number: leg.number(),
         call_started_at_ms: call.arrived_at,
@@ -122,7 +126,7 @@ fn leg_record(
         trunk,
         codec,
         answered: leg.answered,
-        end_cause: end.cause,
+        end_cause: if is_absent { EndCause::Unreachable.into() } else { end.cause },
         sip_status: end.sip_status,
         q850_cause: end.q850_cause,
         drop_cause: drop_cause.into(),

@@ -4709,6 +4709,7 @@ export interface ReportLegQuality {
   leg: number;
   owner_epoch: number;
   quality?: LegMediaQuality;
+  pauses_silently: boolean;
 }
 
 export interface ReportList {

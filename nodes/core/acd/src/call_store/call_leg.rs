@@ -39,7 +39,7 @@ pub(crate) struct CallLeg {
     pub(crate) connection: Option<Box<AgentConnection>>,
     /// How many times another gateway has taken the leg over.
     pub(crate) failovers: u8,
-    /// Set once a gateway has reported impaired audio.
+    /// Set once a gateway has reported impaired audio or silent pauses.
     pub(crate) quality: Option<Box<ReportedQuality>>,
 }
 
@@ -51,6 +51,8 @@ pub(crate) struct ReportedQuality {
     pub(super) latest: Option<LegMediaQuality>,
     /// The owner epoch of the latest report.
     pub(super) owner_epoch: u32,
+    /// True if the party sends neither RTP nor RTCP while nobody speaks.
+    pub(crate) pauses_silently: bool,
 }
 
 impl ReportedQuality {

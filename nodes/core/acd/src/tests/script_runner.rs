@@ -219,8 +219,13 @@ impl GoldenScriptRunner {
                     }
                 });
                 if cause == &"impaired" {
-                    let report =
-                        ReportLegQuality { call, leg, owner_epoch, quality: media_quality };
+                    let report = ReportLegQuality {
+                        call,
+                        leg,
+                        owner_epoch,
+                        quality: media_quality,
+                        pauses_silently: false,
+                    };
                     self.send(Kind::ReportLegQuality(report));
                     return std::mem::take(&mut self.lines);
                 }
