@@ -8,7 +8,7 @@ use crate::media_interface::Codec;
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 
 /// The time without RTP after which a leg's audio counts as missing.
-const RTP_MISSING_MS: u64 = 2_000;
+pub(crate) const RTP_MISSING_MS: u64 = 2_000;
 /// The length in samples of a pause that may come from voice activity detection.
 const SPEECH_PAUSE_SAMPLES: Range<u32> = 1_600..80_000;
 /// A party that has made this many such pauses suppresses silence without sending comfort noise.

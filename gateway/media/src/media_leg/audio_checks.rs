@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use super::{MediaLeg, SHORT_LEG_MS};
 use crate::audio_watch::Activity;
+use crate::capture_events::RTP_MISSING_MS;
 use crate::media_interface::{MediaEvent, QualityReport};
 use crate::rtcp_session::MediaClockReading;
 
@@ -58,7 +59,13 @@ impl MediaLeg {
     pub(crate) fn poll_impairment(&mut self, clock: MediaClockReading) -> Option<MediaEvent> {
         self.rtcp.end_due_interval(clock, self.remote_party.as_ref()?.remote.codec);
         // The next gateway would find a party that has never sent anything just as silent.
-        self.rtp_activity.last_packet_ms()?;
+        let pause_ms = clock.now_ms.saturating_sub(self.rtp_activity.last_packet_ms()?);
+        // The next RTCP packet may yet show that the party is muted.
+        let sends_rtcp = self.rtcp.last_sign_of_life_ms().is_some();
+        if sends_rtcp && (RTP_MISSING_MS..RTCP_INTERVAL_MS_MAX).contains(&pause_ms) {
+            return None;
+        }
+
         let has_changed = self.pauses_silently() != self.reported_silent_pauses;
         if !has_changed && (clock.now_ms < self.next_impairment_ms || !self.rtcp.take_impairment())
         {

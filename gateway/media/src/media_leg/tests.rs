@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use super::*;
-use crate::media_interface::MediaDirection;
+use crate::media_interface::{MediaDirection, MediaEvent};
 use crate::rtcp::{CNAME_BYTES, RtcpCompoundPacket, RtcpSenderInfo};
 
 const PHONE: SocketAddr =
@@ -47,7 +47,7 @@ fn rate(pause: Pause) -> (u64, u16) {
             let received = leg.receive(now_ms, PHONE, &packet);
             leg.rtp_activity.receive(now_ms, received);
         }
-        if pause.sends_rtcp && now_ms % 5_000 == 1_000 {
+        if pause.sends_rtcp && now_ms % 5_000 == 3_000 {
             let sender =
                 Some(RtcpSenderInfo { ntp: 0, timestamp: 0, packets: sequence.into(), octets: 0 });
             let report = RtcpCompoundPacket {
@@ -62,6 +62,11 @@ fn rate(pause: Pause) -> (u64, u16) {
             leg.receive_rtcp(clock(now_ms), PHONE, &out[..length]);
         }
         leg.poll_missing_audio(now_ms, !(is_paused && pause.is_unheard));
+        // The shard keeps these figures if the gateway fails.
+        if let Some(MediaEvent::Impaired { quality, .. }) = leg.poll_impairment(clock(now_ms)) {
+            let is_mute = pause.sends_rtcp && !pause.is_outage;
+            assert!(!is_mute || quality.received.no_audio_ms == 0, "at {now_ms} ms");
+        }
     }
     let rating = leg.quality(clock(30_000)).expect("the leg has carried audio").received;
     ((rating.no_audio_ms + 500) / 1_000, rating.mos_x100)
