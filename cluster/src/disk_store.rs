@@ -9,6 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use raft::eraftpb::{ConfState, Entry, HardState};
+use raft_engine::internals::LogQueue;
 use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize};
 
 use self::log_corruption::RewriteCheckpoint;
@@ -314,6 +315,29 @@ impl RaftDiskStore {
                 break;
             }
         }
+        self.save_rewrite_checkpoint()
+    }
+
+    /// Moves all entries that are still needed to a new file, and empties the old files. It does that
+    /// once for each purge epoch of a shard.
+    fn erase_discarded_entries(&mut self, shard: u32, epoch: u64) -> Result<(), RaftStoreError> {
+        let key = format!("purged-{shard}");
+        let epoch = epoch.to_be_bytes();
+        if self.metadata.get(key.as_bytes())?.is_some_and(|done| done[..] == epoch) {
+            return Ok(());
+        }
+
+        self.engine.purge_manager().must_rewrite_append_queue(None, None);
+        self.engine.purge_manager().must_rewrite_rewrite_queue();
+        self.save_rewrite_checkpoint()?;
+        let (first_in_use, _) = self.engine.file_span(LogQueue::Append);
+        log_corruption::empty_recycled_files(&self.log_path, first_in_use)?;
+
+        self.metadata.put(key.as_bytes(), &epoch)?;
+        self.kv.sync()
+    }
+
+    fn save_rewrite_checkpoint(&mut self) -> Result<(), RaftStoreError> {
         match RewriteCheckpoint::read(&self.log_path)? {
             Some(now) if self.rewritten != Some(now) => {
                 self.rewritten = Some(now);
@@ -403,6 +427,9 @@ impl RaftStore for RaftDiskStore {
             .engine
             .write(&mut self.batch, true)
             .map_err(|error| RaftStoreError::Log(error.to_string()))?;
+        for write in batch.groups.iter().filter(|write| write.purge_epoch > 0) {
+            self.erase_discarded_entries(write.shard, write.purge_epoch)?;
+        }
         self.purge(written)
     }
 }

@@ -84,6 +84,12 @@ pub trait StateMachine {
     /// Applies a committed entry. It is called once per index, in order; a restart replays the
     /// entries after the last snapshot.
     fn apply(&mut self, index: u64, data: &[u8]) -> Self::Output;
+    /// Returns a replicated counter that rises when earlier log entries hold data that must leave the
+    /// disk. The replica then takes a snapshot, discards those entries and rewrites the log files.
+    fn purge_epoch(&self) -> u64 {
+        0
+    }
+
     /// Starts a snapshot of the current state and abandons any snapshot in progress. The snapshot
     /// is serialized by repeated calls to [`StateMachine::save_slice`]; entries may be applied
     /// between those calls, but not before the first.

@@ -90,6 +90,11 @@ pub(crate) struct RaftGroup<M> {
     restoring: Option<(u64, u64)>,
 
     snapshot_index: u64,
+    /// The purge epoch of the last snapshot that this process has begun. After a restart it is 0, so
+    /// that an interrupted purge is repeated.
+    purge_epoch: u64,
+    /// True from then until that snapshot has compacted the log.
+    is_purging: bool,
     bytes_since_snapshot: usize,
     /// The snapshot that the state machine is currently serializing, if any. When serialization
     /// ends, the snapshot moves to `writing` and is written to disk in chunks.
@@ -200,6 +205,8 @@ impl<M: StateMachine> RaftGroup<M> {
             lazy_hard_state: None,
             restoring: None,
             snapshot_index: index,
+            purge_epoch: 0,
+            is_purging: false,
             bytes_since_snapshot: 0,
             saving: None,
             writing: None,

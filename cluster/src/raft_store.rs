@@ -117,6 +117,8 @@ pub(crate) struct RaftGroupWrite {
     pub(crate) taken: Option<LocalSnapshot>,
     /// Entries below this index may be discarded.
     pub(crate) compact_below: Option<u64>,
+    /// The [purge epoch](crate::StateMachine::purge_epoch) whose entries that compaction discards, or 0.
+    pub(crate) purge_epoch: u64,
 }
 
 impl RaftGroupWrite {

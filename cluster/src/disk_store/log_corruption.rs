@@ -127,11 +127,10 @@ fn list_files(log: &Path, kind: &str) -> Result<Vec<(u64, PathBuf)>, RaftStoreEr
     }
     for entry in fs::read_dir(log).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
+        let parts = path.file_name().and_then(|name| name.to_str()?.split_once('.'));
         let number =
-            path.file_stem().and_then(|stem| stem.to_str()).and_then(|stem| stem.parse().ok());
-        if let Some(number) =
-            number.filter(|_| path.extension().is_some_and(|extension| extension == kind))
-        {
+            parts.filter(|(_, extension)| *extension == kind).map(|(stem, _)| stem.parse());
+        if let Some(Ok(number)) = number {
             files.push((number, path));
         }
     }
@@ -159,6 +158,20 @@ pub(super) fn remove_headerless_files(log: &Path) -> Result<(), RaftStoreError> 
         }
     }
     Ok(())
+}
+
+/// Cuts the files that raft-engine keeps for reuse down to their headers, oldest first. It leaves their
+/// entries in them, and renames them only when it closes.
+pub(super) fn empty_recycled_files(log: &Path, first_in_use: u64) -> Result<(), RaftStoreError> {
+    let unused =
+        list_files(log, "raftlog")?.into_iter().filter(|(number, _)| *number < first_in_use);
+    for (_, path) in list_files(log, "raftlog.reserved")?.into_iter().chain(unused) {
+        let file = fs::OpenOptions::new().write(true).open(&path);
+        let header_bytes = (MAGIC.len() + VERSION_2.len()) as u64;
+        file.and_then(|file| file.set_len(header_bytes).and_then(|()| file.sync_all()))
+            .map_err(|source| RaftStoreError::Io { path, source })?;
+    }
+    sync_dir(log)
 }
 
 /// The parsed header of a log file.

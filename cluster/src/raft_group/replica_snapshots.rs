@@ -53,6 +53,7 @@ impl<M: StateMachine> RaftGroup<M> {
         (self.snapshot_index, self.bytes_since_snapshot) = (metadata.index, 0);
         (self.saving, self.writing, self.chunk_in_flight) = (None, None, None);
         self.bootstrap = None;
+        (self.purge_epoch, self.is_purging) = (0, false);
         self.update_election_rank();
         counters.snapshots_restored += 1;
         out.restored.push(SnapshotRestored { shard: self.shard, index: metadata.index });
@@ -84,6 +85,10 @@ impl<M: StateMachine> RaftGroup<M> {
             && self.may_begin_snapshot()
             && scheduler.begin(self.shard)
         {
+            let epoch = self.machine.purge_epoch();
+            if epoch > self.purge_epoch && self.applied > self.snapshot_index {
+                (self.purge_epoch, self.is_purging) = (epoch, true);
+            }
             self.machine.begin_save();
             self.saving = Some(PendingSnapshot {
                 index: self.applied,
@@ -113,7 +118,8 @@ impl<M: StateMachine> RaftGroup<M> {
 
     pub(super) fn is_snapshot_due(&self, config: &RaftHostConfig) -> bool {
         let reached_threshold = self.applied - self.snapshot_index >= config.snapshot_entries
-            || self.bytes_since_snapshot >= config.snapshot_bytes;
+            || self.bytes_since_snapshot >= config.snapshot_bytes
+            || self.machine.purge_epoch() > self.purge_epoch;
         reached_threshold && self.applied != self.snapshot_index
     }
 
@@ -166,7 +172,9 @@ impl<M: StateMachine> RaftGroup<M> {
             self.writing = Some(taken);
             return;
         }
-        let keep_from = self.compaction_index(config, index);
+        let is_purge = std::mem::take(&mut self.is_purging);
+        let keep_from = if is_purge { index + 1 } else { self.compaction_index(config, index) };
+        write.purge_epoch = if is_purge { self.purge_epoch } else { 0 };
         self.raw.mut_store().compact_below(keep_from);
         counters.snapshots_taken += 1;
         self.snapshot_index = index;

@@ -373,6 +373,10 @@ impl StateMachine for InstrumentedStateMachine {
         AppliedEntryOutput::Tenant(output)
     }
 
+    fn purge_epoch(&self) -> u64 {
+        self.inner.purge_epoch()
+    }
+
     fn begin_save(&mut self) {
         self.inner.begin_save();
     }
