@@ -1,5 +1,5 @@
-//! The gRPC metadata with which a desk and a node implement the REST API's `Idempotency-Key` header
-//! and its specific error codes.
+//! The gRPC metadata with which a desk and a node implement the REST API's `Idempotency-Key` header,
+//! its exports and its specific error codes.
 
 /// Request metadata with the SHA-256 hash of the idempotency key, in hexadecimal.
 pub const IDEMPOTENCY_KEY: &str = "cordboard-idempotency-key";
@@ -8,6 +8,9 @@ pub const FINGERPRINT: &str = "cordboard-fingerprint";
 /// Request metadata that is present if the request has a `request_id`. Its handler then recognises
 /// a repetition by itself.
 pub const HAS_REQUEST_ID: &str = "cordboard-has-request-id";
+/// Request metadata that is present if the client saves the response as a file. The audit log then
+/// records an export. A browser sends it as an HTTP header.
+pub const EXPORT: &str = "cordboard-export";
 /// Response metadata that is `true` for a stored response and `false` for a new one. It is absent
 /// if the node has not used the idempotency key.
 pub const REPLAYED: &str = "cordboard-replayed";

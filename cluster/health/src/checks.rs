@@ -38,6 +38,8 @@ pub enum Check {
     Certificate,
     /// A gateway has a trunk for emergency calls.
     Emergency,
+    /// Logins and stored secrets are protected.
+    Security,
     /// A process can use a dependency.
     Dependency(DependencyKind),
 }
@@ -52,6 +54,7 @@ impl Check {
             Self::Clock => "clock",
             Self::Certificate => "certificate",
             Self::Emergency => "emergency",
+            Self::Security => "security",
             Self::Dependency(kind) => kind.declaration().label,
         }
     }

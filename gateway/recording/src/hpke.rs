@@ -95,10 +95,10 @@ fn labeled_expand<const N: usize>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cipher::{from_hex, to_hex};
+    use crate::cipher::to_hex;
 
     fn private_key(hex: &str) -> StaticSecret {
-        let bytes = from_hex(hex).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
+        let bytes = api_types::key_file::parse(hex.as_bytes());
         StaticSecret::from(bytes.expect("the key should have 64 hexadecimal digits"))
     }
 

@@ -7,7 +7,7 @@ use ring::hmac;
 use x25519_dalek::{PublicKey, StaticSecret};
 
 use crate::EncryptionError;
-use crate::cipher::{Cipher, KEY_BYTES, from_hex, random_bytes, to_hex};
+use crate::cipher::{Cipher, KEY_BYTES, random_bytes, to_hex};
 
 /// One master key. Its file holds 32 random bytes in base64 or hexadecimal, and may have comment
 /// lines that start with `#`.
@@ -33,28 +33,9 @@ impl MasterKey {
         random_bytes().map(MasterKey)
     }
 
-    /// Parses the contents of a key file, in UTF-8 or UTF-16. It ignores a byte order mark and all
-    /// white space.
+    /// Parses the contents of a key file.
     pub fn parse(file: &[u8]) -> Result<MasterKey, EncryptionError> {
-        let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-            let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-            String::from_utf16_lossy(&units)
-        };
-        let text = match file {
-            [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-            [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-            [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
-        };
-        let encoded: String = text
-            .split(['\r', '\n'])
-            .filter(|line| !line.trim_start().starts_with('#'))
-            .flat_map(str::split_whitespace)
-            .collect();
-        from_hex(&encoded)
-            .or_else(|| STANDARD.decode(&encoded).ok())
-            .and_then(|bytes| bytes.try_into().ok())
-            .map(MasterKey)
-            .ok_or(EncryptionError::InvalidMasterKey)
+        api_types::key_file::parse(file).map(MasterKey).ok_or(EncryptionError::InvalidMasterKey)
     }
 
     /// Returns the contents of the key's file, which are secret.

@@ -182,6 +182,10 @@ async fn route(
     for (name, value) in SECURITY_HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
+    if desk.origins.secure {
+        let one_year = HeaderValue::from_static("max-age=31536000");
+        response.headers_mut().insert(header::STRICT_TRANSPORT_SECURITY, one_year);
+    }
     if response.extensions().get::<embedded_phone::MayBeFramed>().is_some() {
         response.headers_mut().remove(header::X_FRAME_OPTIONS);
     }

@@ -11,6 +11,7 @@ use axum::{
 use bytes::Bytes;
 use futures::stream;
 use prost_reflect::{MessageDescriptor, MethodDescriptor};
+use proto::rest_metadata::EXPORT;
 use serde_json::json;
 use tokio::{task::spawn_blocking, time::timeout};
 use tonic::{Code, Status};
@@ -24,7 +25,7 @@ use crate::{
     conversation_requests::{LONG_POLL_PATH, LONG_POLL_TIMEOUT, body_limit, may_be_large},
     login,
     metrics::ApiRequestOutcome,
-    node_client::{GrpcRequest, GrpcResponse, is_idempotent, retry_after_seconds},
+    node_client::{GrpcRequest, GrpcResponse, export_mark, is_idempotent, retry_after_seconds},
     protobuf_json::{self, PACKAGE},
     session_cookies, spreadsheet_upload,
 };
@@ -165,7 +166,7 @@ async fn proxy(
         is_mutating: is_mutating(&method) && !is_idempotent(&method),
         session,
         browser: Some(address),
-        metadata: Vec::new(),
+        metadata: export_mark(parts.headers.contains_key(EXPORT)).collect(),
     };
 
     let query = parts.uri.query().unwrap_or_default();

@@ -82,6 +82,15 @@ pub(crate) struct GrpcRequest {
     pub(crate) metadata: Vec<(&'static str, AsciiMetadataValue)>,
 }
 
+/// Returns the metadata with which the audit log records a request as an export.
+pub(crate) fn export_mark(
+    is_export: bool,
+) -> impl Iterator<Item = (&'static str, AsciiMetadataValue)> {
+    is_export
+        .then(|| (proto::rest_metadata::EXPORT, AsciiMetadataValue::from_static("1")))
+        .into_iter()
+}
+
 impl GrpcRequest {
     /// Returns the path of the method to call. A node of an earlier release would ignore the scopes
     /// of a new API token and create it with its whole role, but it refuses `CreateScopedToken`.

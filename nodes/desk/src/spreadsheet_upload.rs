@@ -204,7 +204,7 @@ pub fn run_import_parser() -> anyhow::Result<()> {
     let mut input = Vec::new();
     io::stdin().read_to_end(&mut input)?;
     let job = ParseJob::decode(Bytes::from(input))?;
-    let (mut version, mut documents) = (None, Vec::new());
+    let (mut version, mut existing) = (None, DocumentList::default());
     let reply = |json: Value| {
         let mut output = io::stdout();
         output.write_all(json.to_string().as_bytes()).and_then(|()| output.flush())
@@ -219,7 +219,8 @@ pub fn run_import_parser() -> anyhow::Result<()> {
         }
         // The earliest version is the base, so that any later change is detected.
         version.get_or_insert(list.version);
-        documents.extend(list.documents);
+        existing.documents.extend(list.documents);
+        existing.deleted_agents.extend(list.deleted_agents);
     }
     let options: ImportOptions = serde_json::from_str(&job.options)?;
     if PLANNING_KINDS.contains(&job.kind.as_str()) {
@@ -227,7 +228,7 @@ pub fn run_import_parser() -> anyhow::Result<()> {
         return Ok(io::stdout().flush()?);
     }
     if let Some(kind) = list_kind(&job.kind) {
-        let country = match documents.first().and_then(|document| document.kind.as_ref()) {
+        let country = match existing.documents.first().and_then(|document| document.kind.as_ref()) {
             Some(document::Kind::Centre(centre)) => config::find_country(&centre.country),
             // The Centre document was not read, so only the node can convert national numbers.
             _ if version.is_none() => Some(Country::default()),
@@ -238,6 +239,6 @@ pub fn run_import_parser() -> anyhow::Result<()> {
     let now = jiff::Timestamp::from_second(UNIX_EPOCH.elapsed()?.as_secs().try_into()?);
     let year = now.map_or(0, |now| Offset::UTC.to_datetime(now).year().unsigned_abs().into());
     let import_kind = ImportKind::from_document_kind(&job.kind).context("unknown kind")?;
-    let preview = spreadsheet_import::preview(import_kind, &job.file, &options, documents, year);
+    let preview = spreadsheet_import::preview(import_kind, &job.file, &options, existing, year);
     Ok(reply(json!({ "version": version, "preview": preview }))?)
 }

@@ -4,13 +4,16 @@
 /// Characters that start a spreadsheet formula, in ASCII and full-width form.
 const FORMULA_PREFIXES: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
+/// Where spreadsheets may also end a cell, depending on their language settings.
+const OTHER_SEPARATORS: [char; 4] = [';', '\t', '\r', '\n'];
+
 /// A cell that is quoted and escaped for a CSV line.
 #[derive(Debug)]
 pub struct Cell(String);
 
 impl From<String> for Cell {
     fn from(text: String) -> Self {
-        Self(quote(&escape_formula(text)))
+        Self(quote(&escape_formula(&text)))
     }
 }
 
@@ -34,13 +37,24 @@ pub fn join(cells: impl IntoIterator<Item = Cell>) -> String {
     cells.join(",") + "\r\n"
 }
 
-/// Prefixes a would-be formula with an apostrophe, which makes spreadsheets treat it as text.
-fn escape_formula(cell: String) -> String {
-    if cell.trim_start().starts_with(FORMULA_PREFIXES) { format!("'{cell}") } else { cell }
+/// Prefixes a would-be formula with an apostrophe, which makes spreadsheets treat it as text. One that
+/// splits lines at semicolons or tabs starts a cell there, even within our quotes.
+fn escape_formula(cell: &str) -> String {
+    let escape =
+        |part: &str| match part.trim_start_matches(is_padding).starts_with(FORMULA_PREFIXES) {
+            true => format!("'{part}"),
+            false => part.to_owned(),
+        };
+    cell.split_inclusive(OTHER_SEPARATORS).map(escape).collect()
+}
+
+fn is_padding(letter: char) -> bool {
+    letter.is_whitespace() || letter == '"'
 }
 
 fn quote(cell: &str) -> String {
-    let is_plain = !cell.contains([',', '"', '\r', '\n']) && cell.trim() == cell;
+    let is_plain =
+        !cell.contains([',', '"']) && !cell.contains(OTHER_SEPARATORS) && cell.trim() == cell;
     if is_plain { cell.to_owned() } else { format!("\"{}\"", cell.replace('"', "\"\"")) }
 }
 
@@ -59,6 +73,7 @@ mod tests {
         for begin in ["=1+1", "+4930123", "-1", "@SUM(A1)", " =1", "＝1"] {
             assert!(line([begin.to_owned()]).trim_start_matches('"').starts_with('\''), "{begin}");
         }
+        assert_eq!(line(["x;=6+7;\t@a".to_owned()]), "\"x;'=6+7;\t'@a\"\r\n");
         assert_eq!(line(["4930123".to_owned(), "a=b".to_owned()]), "4930123,a=b\r\n");
     }
 }

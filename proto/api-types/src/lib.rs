@@ -4,9 +4,11 @@
 //! The crate re-exports `core-types`, and adds the messages of the workers and the SQL features.
 //! `policy.proto` declares who may call an RPC and how it is audited, which [`rpc_policies`] exposes.
 
+pub mod audit_subject;
 pub mod contact_filters;
 pub mod csv;
 pub mod history_csv;
+pub mod key_file;
 pub mod message_limits;
 pub mod proto_docs;
 pub mod queries;

@@ -26,6 +26,8 @@ pub struct Method {
     pub wallboard: bool,
     /// Whether the RPC returns a credential. If so, an API token may not call it.
     pub returns_credentials: bool,
+    /// The personal data that the RPC lists in bulk, such as `contacts`, or an empty string.
+    pub lists_personal_data: &'static str,
     /// How much the audit log records when this RPC is called.
     pub audit: Audit,
 }

@@ -174,6 +174,7 @@ impl Scope {
             | Event::AlertResolved => Self::CallsRead,
             Event::VoicemailCreated | Event::VoicemailUpdated => Self::VoicemailRead,
             Event::RecordingReady => Self::RecordingsRead,
+            Event::AuditRecorded => Self::Audit,
             Event::TranscriptReady => Self::Transcripts,
             Event::SmsReceived | Event::SmsUpdated => Self::SmsRead,
             Event::ConversationMessageReceived

@@ -44,11 +44,13 @@ pub enum WebhookEventType {
     AlertEscalated,
     /// The value of an alert has returned to normal and stayed there.
     AlertResolved,
+    /// A record was written to the audit log.
+    AuditRecorded,
 }
 
 impl WebhookEventType {
     /// All event types, in the order in which the manual lists them.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 21] = [
         Self::CallOffered,
         Self::CallRinging,
         Self::CallAnswered,
@@ -69,6 +71,7 @@ impl WebhookEventType {
         Self::AlertRaised,
         Self::AlertEscalated,
         Self::AlertResolved,
+        Self::AuditRecorded,
     ];
 
     /// Returns the name that Webhook documents and request bodies use.
@@ -95,6 +98,7 @@ impl WebhookEventType {
             Self::AlertRaised => "alert.raised",
             Self::AlertEscalated => "alert.escalated",
             Self::AlertResolved => "alert.resolved",
+            Self::AuditRecorded => "audit.recorded",
         }
     }
 }

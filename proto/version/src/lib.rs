@@ -342,6 +342,13 @@ features! {
     /// Each leg's end and audio quality are stored, a dropped call has a cause, an agent's phone gets
     /// the carrier's reason for a failed call, and a media timeout returns a caller to the queue.
     LegRecords = 16,
+    /// A deleted user's name is reserved, a tenant has a login policy, and the directory stores TOTP
+    /// seeds and when each user was last active.
+    UserIdentities = 16,
+    /// Secrets can be encrypted, and the directory remembers where each is sent.
+    SecretProtection = 16,
+    /// The audit log has changes of access rights, a retention period and a webhook event.
+    AuditReview = 16,
 }
 
 impl Feature {

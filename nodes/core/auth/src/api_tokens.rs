@@ -94,6 +94,7 @@ impl AuthConfigSnapshot {
                 until_ms: token.expires_at_ms,
                 epoch: 0,
                 embed_origin_digest: None,
+                method: None,
             },
             api_token: Some(Arc::clone(token)),
             recording_link: None,
@@ -197,6 +198,7 @@ mod tests {
             desk_displays: NoticesAndWallboards::default(),
             login_passwords: crate::LoginPasswords::default(),
             sso: SsoBindings::default(),
+            accounts: Default::default(),
             api_tokens,
             keys: TokenSigningKeys::derive(&[7; 32]),
             cluster_version: cluster_version::LATEST_VERSION,
@@ -238,7 +240,7 @@ mod tests {
             );
             assert!(user.is_api_token() && !user.is_wallboard() && user.queues().is_empty());
             assert!(matches!(authenticator.phone_credentials(&user, EXPIRY), Ok(None)));
-            assert!(matches!(authenticator.renew_session(&user, NOW), Ok(None)));
+            assert!(matches!(authenticator.renew_session(&user, 0, NOW), Ok(None)));
         }
     }
 

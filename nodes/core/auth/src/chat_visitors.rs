@@ -181,6 +181,7 @@ mod tests {
             desk_displays: crate::NoticesAndWallboards::default(),
             login_passwords: crate::LoginPasswords::default(),
             sso: crate::SsoBindings::default(),
+            accounts: Default::default(),
             api_tokens: crate::ApiTokenStore::default(),
             keys: TokenSigningKeys::derive(&[7; 32]),
             cluster_version: 15,

@@ -111,6 +111,7 @@ mod tests {
             desk_displays: NoticesAndWallboards::default(),
             login_passwords: LoginPasswords::default(),
             sso: SsoBindings::default(),
+            accounts: Default::default(),
             api_tokens: ApiTokenStore::default(),
             keys: TokenSigningKeys::derive(&[7; 32]),
             cluster_version: cluster_version::LATEST_VERSION,
@@ -135,7 +136,7 @@ mod tests {
         assert_eq!(auth.reload(&user, NOW)?.role, AccessRole::Agent);
 
         let expiry = NOW + SESSION_LIFETIME_MS;
-        let (_, renewed) = auth.renew_session(&user, expiry - 1)?.expect("the renewal is due");
+        let (_, renewed) = auth.renew_session(&user, 0, expiry - 1)?.expect("the renewal is due");
         assert!(auth.authenticate(&token, expiry).is_err());
         assert_eq!(auth.authenticate(&renewed, expiry)?.role, AccessRole::Agent);
 

@@ -10,22 +10,28 @@
 //! [`ApiTokenStore`] are replicated tables. The directory in the crate `node` owns them and changes
 //! them when it applies a log entry, so their methods must be deterministic.
 
+mod access_review;
 mod api_token_rate_limit;
 mod api_token_store;
 mod api_tokens;
 mod chat_visitors;
 mod embed_sessions;
+mod former_users;
 mod login_passwords;
+mod login_policy;
 mod login_rate_limit;
 mod notices_and_wallboards;
 mod password_hashing;
 mod password_login;
 mod recording_links;
 mod revoked_sessions;
+mod secrets_keys;
 mod session_tokens;
 mod sso_bindings;
 mod sso_login;
 mod sso_state;
+mod totp;
+mod user_activity;
 mod wallboards;
 
 use std::{
@@ -51,20 +57,26 @@ pub use api_tokens::{
     API_TOKEN_USER_PREFIX, api_token_role, generate_api_token, is_api_token_name,
 };
 pub use chat_visitors::ChatInbox;
+pub use former_users::{FormerUsers, differing_field};
 pub use login_passwords::LoginPasswords;
+use login_policy::SessionLimits;
+pub use login_policy::{LoginMethod, allows_passwords};
 use login_rate_limit::{LoginError, LoginRateLimiter};
 pub use notices_and_wallboards::NoticesAndWallboards;
 use password_hashing::PasswordHashPool;
-pub use password_login::password_fingerprint;
+pub use password_login::{FailedLogin, SecondFactor, VerifiedLogin, password_fingerprint};
 pub use recording_links::RecordingLinkClaims;
 pub use revoked_sessions::{
     CLOCK_SKEW_MS, RevokedSessions, SESSION_LIFETIME_MS, SINGLE_REVOCATIONS_MAX,
 };
+pub use secrets_keys::{SecretSlot, SecretsKey, SecretsKeys};
 pub use session_tokens::{SessionClaims, TokenSigningKeys};
 pub use sso_bindings::SsoBindings;
 pub use sso_login::SsoAgentMatch;
 pub use sso_state::PendingSsoLogin;
-pub use wallboards::wallboard_token;
+pub use totp::TotpSeeds;
+pub use user_activity::LastActivity;
+pub use wallboards::{WALLBOARD_USER_PREFIX, wallboard_token};
 
 /// Verifies passwords and sessions against the users in the cluster's configuration. Clones share
 /// the state.
@@ -74,7 +86,20 @@ pub struct Authenticator {
     rate_limiter: LoginRateLimiter,
     hash_pool: PasswordHashPool,
     api_token_rate_limiter: ApiTokenRateLimiter,
+    codes: totp::CodeChecker,
+    activity: user_activity::PendingActivity,
     on_rate_limited: fn(),
+}
+
+/// The replicated tables about users that cluster version 16 has added. A clone is cheap.
+#[derive(Debug, Default, Clone, PartialEq)]
+pub struct UserAccounts {
+    /// The deleted users.
+    pub former_users: FormerUsers,
+    /// The seeds of the users' authenticator apps.
+    pub totp_seeds: TotpSeeds,
+    /// When each user, token and link was last active.
+    pub activity: LastActivity,
 }
 
 /// A read-only copy of everything that is needed to authenticate users: their configuration, the
@@ -92,6 +117,8 @@ pub struct AuthConfigSnapshot {
     pub login_passwords: LoginPasswords,
     /// The SSO accounts that are bound to agents.
     pub sso: SsoBindings,
+    /// Deleted users, TOTP seeds and last activity.
+    pub accounts: UserAccounts,
     /// The API tokens.
     pub api_tokens: ApiTokenStore,
     /// The keys that are derived from the cluster secret.
@@ -150,6 +177,8 @@ impl Authenticator {
             rate_limiter: LoginRateLimiter::default(),
             hash_pool: PasswordHashPool::default(),
             api_token_rate_limiter: ApiTokenRateLimiter::default(),
+            codes: totp::CodeChecker::default(),
+            activity: user_activity::PendingActivity::default(),
             on_rate_limited,
         }
     }
@@ -160,7 +189,8 @@ impl Authenticator {
         *self.snapshot.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(snapshot));
     }
 
-    fn current(&self) -> Result<Arc<AuthConfigSnapshot>, Status> {
+    /// Returns this node's copy of the users and their credentials.
+    pub fn current(&self) -> Result<Arc<AuthConfigSnapshot>, Status> {
         let snapshot = self.snapshot.read().unwrap_or_else(PoisonError::into_inner).clone();
         let snapshot = snapshot.ok_or_else(|| {
             Status::unavailable(
@@ -265,23 +295,25 @@ impl Authenticator {
         // A token from before the user had a login password is signed for the whole document.
         let is_signed_by_us = snapshot.keys.verify(token, &claims, &snapshot.signed_part(&found))
             || snapshot.keys.verify(token, &claims, &found);
-        if !is_signed_by_us || snapshot.has_ended(&claims, now_ms) {
+        if !is_signed_by_us || snapshot.has_ended(&claims, &found, now_ms) {
             return Err(session_ended());
         }
         snapshot.user(claims, found).restrict_if_embedded()
     }
 
-    /// Extends a login session and returns it with a new token. Returns `None` if the session is
-    /// less than halfway to its expiry, or has reached its maximum total lifetime.
+    /// Extends a login session and returns it with a new token, or returns `None` if that is not due.
+    /// `idle_ms` is the time since the user's last activity.
     pub fn renew_session(
         &self,
         user: &AuthenticatedUser,
+        idle_ms: u64,
         now_ms: u64,
     ) -> Result<Option<(SessionClaims, String)>, Status> {
-        if user.is_api_token() {
+        if user.is_api_token() || user.is_wallboard() {
             return Ok(None);
         }
-        let Some(claims) = user.session.renewed(now_ms) else { return Ok(None) };
+        let renewed = user.session.renewed(user.session_limits(), idle_ms, now_ms);
+        let Some(claims) = renewed else { return Ok(None) };
         let snapshot = self.current()?;
         let token = snapshot.keys.sign(&claims, &snapshot.signed_part(&user.document));
         Ok(Some((claims, token)))
@@ -329,8 +361,10 @@ impl Authenticator {
                 && (snapshot.login_password(found).is_some()
                     || digests(found) == digests(&user.document))
         });
-        let is_valid = claims.is_valid_at(now_ms) && !snapshot.has_ended(&claims, now_ms);
-        let found = found.filter(|_| is_valid).ok_or_else(session_ended)?;
+        let is_valid = |it: &Arc<Document>| {
+            claims.is_valid_at(now_ms) && !snapshot.has_ended(&claims, it, now_ms)
+        };
+        let found = found.filter(is_valid).ok_or_else(session_ended)?;
         snapshot.user(claims, found).restrict_if_embedded()
     }
 
@@ -377,12 +411,21 @@ impl AuthConfigSnapshot {
         &self,
         found: Arc<Document>,
         name: &str,
+        method: Option<LoginMethod>,
+        issued_ms: u64,
         now_ms: u64,
     ) -> Result<(AuthenticatedUser, String), Status> {
         if config::is_deactivated(&found) {
             return Err(Status::unauthenticated("this account is deactivated; ask an admin"));
         }
-        let claims = SessionClaims::new(name, self.revoked_sessions.epoch(name), now_ms)?;
+        let limits = SessionLimits::of(self.documents.login_policy_of(&found.tenant));
+        let claims = SessionClaims {
+            // A node of the previous release cannot read a token with a method.
+            method: method.filter(|_| self.has_identities()),
+            issued_ms,
+            until_ms: (now_ms + limits.token_ms()).min(issued_ms + limits.total_ms),
+            ..SessionClaims::new(name, self.revoked_sessions.epoch(name), now_ms)?
+        };
         let token = self.keys.sign(&claims, &self.signed_part(&found));
         Ok((self.user(claims, found), token))
     }
@@ -399,9 +442,18 @@ impl AuthConfigSnapshot {
         }
     }
 
-    fn has_ended(&self, claims: &SessionClaims, now_ms: u64) -> bool {
-        self.revoked_sessions.is_revoked(&claims.name, claims.epoch, claims.id)
-            && !self.revoked_sessions.is_in_grace_period(&claims.name, claims.id, now_ms)
+    const fn has_identities(&self) -> bool {
+        Feature::UserIdentities.is_enabled(self.cluster_version)
+    }
+
+    /// Returns whether a session was revoked, or is one that the login policy no longer allows.
+    fn has_ended(&self, claims: &SessionClaims, user: &Document, now_ms: u64) -> bool {
+        let is_revoked = self.revoked_sessions.is_revoked(&claims.name, claims.epoch, claims.id)
+            && !self.revoked_sessions.is_in_grace_period(&claims.name, claims.id, now_ms);
+        let policy = self.documents.login_policy_of(&user.tenant);
+        is_revoked
+            || !login_policy::allows_session(policy, &claims.name, claims.method)
+            || now_ms >= claims.issued_ms.saturating_add(SessionLimits::of(policy).total_ms)
     }
 
     fn user(&self, claims: SessionClaims, document: Arc<Document>) -> AuthenticatedUser {
@@ -433,8 +485,7 @@ fn tenant_settings<'a>(
     documents: &'a DocumentStore,
     tenant: TenantName<&str>,
 ) -> Option<&'a Centre> {
-    let mut centres = documents.of_kind_named("Centre");
-    match &centres.find(|document| document.tenant == tenant.wire_name())?.kind {
+    match &documents.centre_of(tenant.wire_name())?.kind {
         Some(document::Kind::Centre(centre)) => Some(centre),
         _ => None,
     }
@@ -447,6 +498,18 @@ fn agent_in(document: &Document) -> Option<&Agent> {
 impl AuthenticatedUser {
     fn agent(&self) -> Option<&Agent> {
         agent_in(&self.document)
+    }
+
+    fn session_limits(&self) -> SessionLimits {
+        SessionLimits::of(self.documents.login_policy_of(self.tenant.wire_name()))
+    }
+
+    /// Returns when a person's session ends however often it is renewed, or else 0.
+    pub fn session_end_ms(&self) -> u64 {
+        match self.is_api_token() || self.is_wallboard() {
+            true => 0,
+            false => self.session.issued_ms.saturating_add(self.session_limits().total_ms),
+        }
     }
 
     /// Returns the user's display name.

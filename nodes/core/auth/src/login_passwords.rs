@@ -53,6 +53,12 @@ impl LoginPasswords {
         row.map(|row| (row.hash, row.set_at_ms) = (LOCKED.into(), now_ms)).is_some()
     }
 
+    /// Keeps an agent from logging in with any password until a new one is set.
+    pub fn end(&mut self, tenant: &str, agent: &str, now_ms: u64) {
+        let (tenant, agent) = (tenant.to_owned(), agent.to_owned());
+        self.insert(LoginPassword { tenant, agent, hash: LOCKED.into(), set_at_ms: now_ms });
+    }
+
     /// Removes the old locks of agents who no longer exist.
     pub fn expire_locks(&mut self, now_ms: u64, agent_exists: impl Fn(&str) -> bool) {
         let is_expired = |row: &&LoginPassword| {

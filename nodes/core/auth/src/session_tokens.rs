@@ -7,10 +7,11 @@ use proto::v1::{Agent, Document, PhoneLogin, document};
 use sha2::Sha256;
 use tonic::Status;
 
+use crate::login_policy::{LoginMethod, SessionLimits};
 use crate::revoked_sessions::{CLOCK_SKEW_MS, SESSION_LIFETIME_MS};
 
-/// Maximum total lifetime of a renewed session, in milliseconds.
-const TOTAL_LIFETIME_MS_MAX: u64 = 7 * 24 * 3_600_000;
+/// Under an idle timeout, a token is replaced if that extends it by this much.
+const RENEWAL_MS_MIN: u64 = 30_000;
 /// Maximum length of a valid session token.
 const TOKEN_CHARS_MAX: usize = 256;
 /// Maximum length of a password in characters.
@@ -32,6 +33,8 @@ pub struct SessionClaims {
     pub epoch: u64,
     /// For the token of an embedded phone, a digest of the origin for which it was issued.
     pub embed_origin_digest: Option<u64>,
+    /// How the user logged in. Sessions from before cluster version 16 do not say.
+    pub method: Option<LoginMethod>,
 }
 
 impl SessionClaims {
@@ -50,13 +53,16 @@ impl SessionClaims {
             until_ms: now_ms + SESSION_LIFETIME_MS,
             epoch: known,
             embed_origin_digest: None,
+            method: None,
         })
     }
 
     /// Parses a token without verifying its signature.
     pub(crate) fn parse(token: &str) -> Option<Self> {
         let (text, _) = token.rsplit_once(':').filter(|_| token.len() <= TOKEN_CHARS_MAX)?;
-        let mut parts = text.split(':');
+        let (numbers, last) = text.rsplit_once(':')?;
+        let method = LoginMethod::parse(last);
+        let mut parts = if method.is_some() { numbers } else { text }.split(':');
         let name = parts.next()?.to_owned();
         let mut number = || u64::from_str_radix(parts.next()?, 16).ok();
         let claims = Self {
@@ -66,6 +72,7 @@ impl SessionClaims {
             until_ms: number()?,
             epoch: number()?,
             embed_origin_digest: number(),
+            method,
         };
         // Accept only the canonical spelling of a token. Formatting the parsed fields must
         // reproduce the input, which rules out variants such as numbers with leading zeros.
@@ -73,9 +80,11 @@ impl SessionClaims {
     }
 
     fn text(&self) -> String {
-        let Self { name, id, issued_ms, until_ms, epoch: known, embed_origin_digest } = self;
+        let Self { name, id, issued_ms, until_ms, epoch: known, embed_origin_digest, method } =
+            self;
+        let method = method.map(|method| format!(":{}", method.word())).unwrap_or_default();
         let origin = embed_origin_digest.map(|digest| format!(":{digest:x}")).unwrap_or_default();
-        format!("{name}:{id:x}:{issued_ms:x}:{until_ms:x}:{known:x}{origin}")
+        format!("{name}:{id:x}:{issued_ms:x}:{until_ms:x}:{known:x}{origin}{method}")
     }
 
     /// Returns whether the session has not expired yet. One that would outlast a revocation was issued
@@ -84,12 +93,23 @@ impl SessionClaims {
         now_ms < self.until_ms && self.until_ms - now_ms <= SESSION_LIFETIME_MS + CLOCK_SKEW_MS
     }
 
-    /// Returns a copy of the session with a later expiry time. Returns `None` if the session is
-    /// less than halfway to its expiry, or has reached its maximum total lifetime.
-    pub(crate) fn renewed(&self, now_ms: u64) -> Option<Self> {
-        let until_ms = (now_ms + SESSION_LIFETIME_MS).min(self.issued_ms + TOTAL_LIFETIME_MS_MAX);
-        let is_due = self.until_ms.saturating_sub(now_ms) < SESSION_LIFETIME_MS / 2
-            && until_ms > self.until_ms;
+    /// Returns a copy of the session with a new expiry time, if that is due. Without an idle timeout, it
+    /// is due when the token is halfway to its expiry. `idle_ms` is the time since the last activity.
+    pub(crate) fn renewed(&self, limits: SessionLimits, idle_ms: u64, now_ms: u64) -> Option<Self> {
+        let latest_ms = (now_ms + limits.token_ms()).min(self.issued_ms + limits.total_ms);
+        let (until_ms, is_due) = match limits.idle_ms {
+            // The token is older than the timeout.
+            Some(_) if self.until_ms > latest_ms + CLOCK_SKEW_MS => (latest_ms, true),
+            // An idle tab must not shorten the session that it shares with an active one.
+            Some(timeout_ms) => {
+                let until_ms = (now_ms + timeout_ms).saturating_sub(idle_ms).min(latest_ms);
+                (until_ms, until_ms >= self.until_ms + RENEWAL_MS_MIN)
+            }
+            None => {
+                let is_halfway = self.until_ms.saturating_sub(now_ms) < SESSION_LIFETIME_MS / 2;
+                (latest_ms, is_halfway && latest_ms > self.until_ms)
+            }
+        };
         is_due.then(|| Self { until_ms, ..self.clone() })
     }
 }
@@ -214,6 +234,23 @@ mod tests {
     }
 
     #[test]
+    fn only_activity_extends_a_session_with_an_idle_timeout() {
+        const MINUTE: u64 = 60_000;
+        let limits = SessionLimits { idle_ms: Some(15 * MINUTE), total_ms: 60 * MINUTE };
+        let claims = SessionClaims::new("anna", 0, NOW).expect("there are random bytes");
+        let claims = claims.renewed(limits, 0, NOW).expect("an older token is cut to the timeout");
+        let expiry = |idle, now| {
+            claims
+                .renewed(limits, idle * MINUTE, NOW + now * MINUTE)
+                .map(|it| (it.until_ms - NOW) / MINUTE)
+        };
+        assert_eq!(
+            [expiry(10, 10), expiry(99, 10), expiry(4, 10), expiry(0, 50)],
+            [None, None, Some(21), Some(60)]
+        );
+    }
+
+    #[test]
     fn only_an_unmodified_session_token_verifies() {
         let (keys, anna) = (TokenSigningKeys::derive(&[7; 32]), anna("secret"));
         let claims = SessionClaims::new("anna", 3, NOW).expect("random bytes are available");
@@ -264,18 +301,19 @@ mod tests {
             claims.is_valid_at(NOW + SESSION_LIFETIME_MS - 1)
                 && !claims.is_valid_at(NOW + SESSION_LIFETIME_MS)
         );
-        assert_eq!(claims.renewed(NOW + SESSION_LIFETIME_MS / 2), None);
-        let later =
-            claims.renewed(NOW + SESSION_LIFETIME_MS / 2 + 1).expect("the session is renewed");
+        assert_eq!(claims.renewed(SessionLimits::of(None), 0, NOW + SESSION_LIFETIME_MS / 2), None);
+        let later = claims
+            .renewed(SessionLimits::of(None), 0, NOW + SESSION_LIFETIME_MS / 2 + 1)
+            .expect("the session is renewed");
         assert_eq!(
             (later.id, later.until_ms),
             (claims.id, NOW + SESSION_LIFETIME_MS / 2 + 1 + SESSION_LIFETIME_MS)
         );
         let mut last = later;
-        while let Some(next) = last.renewed(last.until_ms - 1) {
+        while let Some(next) = last.renewed(SessionLimits::of(None), 0, last.until_ms - 1) {
             last = next;
         }
-        assert_eq!(last.until_ms, NOW + TOTAL_LIFETIME_MS_MAX);
+        assert_eq!(last.until_ms, NOW + 7 * 24 * 3_600_000);
     }
 
     #[test]

@@ -61,6 +61,18 @@ impl SsoBindings {
         self.by_agent.insert(agent, account);
     }
 
+    /// Returns whether an account is bound to the agent.
+    pub fn is_bound(&self, agent: &str) -> bool {
+        self.by_agent.contains_key(agent)
+    }
+
+    /// Removes the bindings of a tenant's agents.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        for (agent, _) in self.by_agent.clone().iter().filter(|(_, account)| account.0 == tenant) {
+            self.remove(agent);
+        }
+    }
+
     /// Removes an agent's binding, and returns whether there was one.
     pub fn remove(&mut self, agent: &str) -> bool {
         let account = self.by_agent.remove(agent);

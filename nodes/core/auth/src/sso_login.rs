@@ -68,7 +68,7 @@ impl Authenticator {
         let found = snapshot.find(agent).filter(|document| document.tenant == tenant);
         let found =
             found.ok_or_else(|| Status::not_found(format!("there is no agent {agent:?}")))?;
-        snapshot.begin_session(found, agent, now_ms)
+        snapshot.begin_session(found, agent, Some(super::LoginMethod::Sso), now_ms, now_ms)
     }
 
     /// Returns the tenant of an agent.

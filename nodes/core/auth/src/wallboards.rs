@@ -16,7 +16,7 @@ use super::{
 const TOKEN_PREFIX: &str = "tv-";
 /// The prefix of the synthetic user name that a wallboard is logged in under. Agent names cannot
 /// start with it, so the two never collide.
-const NAME_PREFIX: &str = "tv:";
+pub const WALLBOARD_USER_PREFIX: &str = "tv:";
 
 /// Returns the link ID in a wallboard token, without verifying the token.
 pub(crate) fn link_id(token: &str) -> Option<u64> {
@@ -68,7 +68,7 @@ impl AuthConfigSnapshot {
             standard_keys: false,
         };
         Some(AuthenticatedUser {
-            name: format!("{NAME_PREFIX}{}", row.name),
+            name: format!("{WALLBOARD_USER_PREFIX}{}", row.name),
             tenant: TenantName::new(&row.tenant).into_owned(),
             role: role_in(&document),
             session: SessionClaims {
@@ -78,6 +78,7 @@ impl AuthConfigSnapshot {
                 until_ms: 0,
                 epoch: 0,
                 embed_origin_digest: None,
+                method: None,
             },
             api_token: None,
             recording_link: None,
@@ -91,7 +92,7 @@ impl AuthConfigSnapshot {
 impl AuthenticatedUser {
     /// Returns whether this user is a wallboard link rather than a person.
     pub fn is_wallboard(&self) -> bool {
-        self.name.starts_with(NAME_PREFIX)
+        self.name.starts_with(WALLBOARD_USER_PREFIX)
     }
 }
 

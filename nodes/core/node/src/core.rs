@@ -476,11 +476,11 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
     fn on_applied(&mut self, applied: AppliedLogEntry<AppliedEntryOutput>) {
         let AppliedLogEntry { shard, index, output, .. } = applied;
         match output {
-            AppliedEntryOutput::Directory { id, result, audit } => {
-                // Notify the cluster directory's subscribers of the change, unless the log entry
-                // only added an audit record.
-                self.effects.directory_changed |= audit.is_none();
-                self.effects.records.extend(audit.map(|record| (shard, index, vec![*record])));
+            AppliedEntryOutput::Directory { id, result, audit, has_changed } => {
+                self.effects.directory_changed |= has_changed;
+                if !audit.is_empty() {
+                    self.effects.records.push((shard, index, audit));
+                }
                 self.effects.directory_outcomes.push((id, result));
             }
             AppliedEntryOutput::Tenant(mut output) => {

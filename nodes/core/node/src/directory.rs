@@ -31,12 +31,14 @@ mod provisioned_changes;
 mod recording_keys;
 mod report_deliveries;
 mod retention_changes;
+mod secret_protection;
 mod secret_store;
 mod session_revocation;
 mod sso_bindings;
 mod staged_config_change;
 mod tenant_registry;
 mod tombstones;
+mod user_accounts;
 mod user_preferences;
 mod webhook_registry;
 mod webhook_secrets;
@@ -70,7 +72,8 @@ use proto::v1::{
 pub use provisioned_changes::ProvisionedChanges;
 pub use recording_keys::{RecordingTenant, key_version};
 pub use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
-pub use secret_store::SecretAccess;
+pub use secret_protection::{DestinationsBySecret, add_destinations};
+pub use secret_store::{SecretAccess, secret_text_error};
 use staged_config_change::ConfigChangeResult;
 pub use staged_config_change::StagedConfigChange;
 pub use tenant_registry::RESTORE_MOVE_INCREMENT;
@@ -78,6 +81,7 @@ pub use tenant_registry::{apply_move_step, document_tenant};
 pub use tombstones::ErasedAudio;
 pub(crate) use tombstones::Tombstones;
 pub use webhook_registry::ConfiguredWebhook;
+pub use webhook_secrets::authorization_name;
 
 /// The replicated state of shard 0: cluster configuration and membership.
 #[derive(Debug, Default, Clone, PartialEq)]
@@ -103,6 +107,7 @@ pub struct Directory {
     flow_drafts: flow_drafts::FlowDrafts,
     revisions: GatewayConfigChangeLog,
     secrets: secret_store::SecretStore,
+    secret_protection: secret_protection::SecretProtection,
     revoked_sessions: RevokedSessions,
     desk_displays: NoticesAndWallboards,
     preferences: user_preferences::PreferenceStore,
@@ -115,6 +120,7 @@ pub struct Directory {
     login_passwords: LoginPasswords,
     password_links: password_links::PasswordLinks,
     sso: SsoBindings,
+    accounts: auth::UserAccounts,
     api_tokens: ApiTokenStore,
     /// The periods whose call statistics are missing because a restore from a backup could not
     /// bring them back.
@@ -237,6 +243,10 @@ impl Directory {
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
             Some(Kind::CreateApiToken(token)) => self.create_api_token(token),
             Some(Kind::RevokeApiToken(revoke)) => self.revoke_api_token(&revoke),
+            Some(Kind::SetTotpSeed(set)) => self.set_totp_seed(set),
+            Some(Kind::RecordActivity(record)) => self.record_activity(record),
+            Some(Kind::EncryptSecrets(encrypt)) => self.encrypt_secrets(encrypt),
+            Some(Kind::ExpireAuditBeforeMs(before_ms)) => self.expire_audit(before_ms),
             Some(Kind::ConfirmBackupMs(taken_ms)) => self.confirm_backup(taken_ms),
             Some(Kind::AttachDatabase(id)) => self.attach_database(id),
             Some(Kind::DetachDatabase(id)) => self.detach_database(&id),
@@ -320,6 +330,8 @@ impl Directory {
             removed,
             count,
             changed_accounts,
+            changed_users,
+            replaced_destinations,
             prune_marks: managed,
             history_entry,
             replaced,
@@ -330,6 +342,8 @@ impl Directory {
         let previous = std::mem::replace(&mut self.documents, Arc::new(document_store));
         self.track_retention(&previous, &touching);
         self.prune_marks = managed;
+        self.follow_users(&changed_users, &history_entry.by);
+        self.remember_destinations(replaced_destinations);
         if let Some(records) = provisioning {
             (self.config_history, self.provisioned) = records;
         }

@@ -73,6 +73,7 @@ pub mod record_backfill;
 pub mod refused_calls;
 mod replica_manager;
 pub mod resource_limits;
+pub mod secret_encryption;
 mod services;
 pub mod shard_actor_map;
 pub mod shard_router;

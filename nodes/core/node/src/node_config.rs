@@ -113,6 +113,16 @@ pub struct NodeConfig {
     /// same name stored with `cordctl secret set`.
     #[arg(long, env = "CORDBOARD_SECRETS", value_name = "DIR")]
     pub secrets: Option<PathBuf>,
+    /// File with the key that encrypts stored secrets and TOTP seeds: 32 random bytes in base64. Give
+    /// every node the same. To rotate the key, repeat the flag with the new key first.
+    #[arg(
+        long = "secrets-key",
+        env = "CORDBOARD_SECRETS_KEY",
+        value_name = "FILE",
+        value_delimiter = ',',
+        value_parser = |path: &str| auth::SecretsKey::read(path)
+    )]
+    pub secrets_keys: Vec<auth::SecretsKey>,
     /// Number of records that the node keeps for each shard. They are the call history without a
     /// history database. With one, records that it does not have yet stay beyond this limit. A call
     /// writes about 11 records. Use the same value on all nodes.

@@ -45,6 +45,7 @@ use crate::{
     placement_scheduler,
     readiness_check::{JoinTime, ReadinessCheck},
     replica_manager::ReplicaManager,
+    secret_encryption::SecretEncryption,
     shard_actor_map::ShardActorMap,
     shard_router::ShardRouter,
     task_dispatcher::{EmbeddedWorkerStream, TaskDispatcher},
@@ -84,6 +85,8 @@ pub struct NodeContext {
     traces: CallTraceBuffer,
     /// Checks logins, sessions and tokens against the directory.
     pub authenticator: Authenticator,
+    /// Encrypts and decrypts secrets.
+    pub encryption: SecretEncryption,
     /// The audio of prompts and voicemail.
     pub audio_store: AudioStore,
     /// Erases personal data from this node's disk.
@@ -274,6 +277,7 @@ impl NodeContext {
             own_node: shards.own_node(),
             members: shards.members().clone(),
             replicas,
+            encryption: SecretEncryption::new(config, shards.clone()),
             erasure: LocalErasure::new(
                 queries.clone(),
                 threads.records.clone(),

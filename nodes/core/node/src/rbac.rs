@@ -253,6 +253,11 @@ pub fn may_see_dependency_errors<T>(request: &tonic::Request<T>) -> bool {
     has_role(request, DEPENDENCY_ERROR_READERS)
 }
 
+/// Returns whether the client may read the audit log, if its scopes allow that too.
+pub fn may_read_audit_log<T>(request: &tonic::Request<T>) -> bool {
+    has_role(request, AccessRoleSet::of(&[AccessRole::Auditor, AccessRole::Admin]))
+}
+
 fn has_role<T>(request: &tonic::Request<T>, roles: AccessRoleSet) -> bool {
     // Without mTLS, every client has full access.
     request

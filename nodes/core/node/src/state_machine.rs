@@ -2,7 +2,7 @@
 //! 0, and tenants on every other shard.
 
 use cluster::{SnapshotRestoreError, StateMachine};
-use proto::v1::{DirectoryEntry, Order, Record, Rejection, record};
+use proto::v1::{AuditRecord, DirectoryEntry, Order, Record, Rejection, record};
 
 use crate::{
     directory::{Directory, DirectoryStateMachine},
@@ -40,8 +40,10 @@ pub enum AppliedEntryOutput {
         id: u64,
         /// Whether the entry was accepted or rejected.
         result: Result<(), Rejection>,
-        /// The audit record to store, if the entry wrote one.
-        audit: Option<Box<Record>>,
+        /// The audit records that the entry wrote.
+        audit: Vec<Record>,
+        /// False if it did nothing else.
+        has_changed: bool,
     },
     /// The result of an entry of a tenant shard.
     Tenant(TenantBatchOutput),
@@ -122,22 +124,23 @@ impl StateMachine for ShardStateMachine {
                     (directory.state().audit_count(), directory.state().version());
                 let (id, result) = directory.apply(index, || directory_entry(data));
                 let directory = directory.state();
-                // Emit an audit event if this log entry added an audit record, unless the record
-                // was restored from a backup. A restore can be recognised because it also changes
-                // the configuration version.
-                let is_audit = directory.audit_count() > audited && directory.version() == version;
-                let written = directory.audit().last().filter(|_| is_audit).cloned();
-                let audit = written.map(|written| {
-                    let at_ms = written.at_ms;
-                    Box::new(Record {
-                        at_ms,
-                        kind: Some(record::Kind::Audit(written)),
-                        ..Record::default()
-                    })
-                });
-                AppliedEntryOutput::Directory { id, result, audit }
+                let to_record = |written: &AuditRecord| Record {
+                    at_ms: written.at_ms,
+                    kind: Some(record::Kind::Audit(written.clone())),
+                    ..Record::default()
+                };
+                let audit: Vec<_> = directory.audit_written_after(audited).map(to_record).collect();
+                let has_changed = audit.is_empty() || directory.version() != version;
+                AppliedEntryOutput::Directory { id, result, audit, has_changed }
             }
             Self::Tenants(tenants) => AppliedEntryOutput::Tenant(tenants.apply_entry(index, data)),
+        }
+    }
+
+    fn purge_epoch(&self) -> u64 {
+        match self {
+            Self::Directory(directory) => directory.state().purge_epoch(),
+            Self::Tenants(_) => 0,
         }
     }
 

@@ -79,7 +79,7 @@ fn add_api_services(
 
     let manager = node_api_config::add_services(routes, context, tasks);
     node_api_calls::add_services(routes, context, &manager, tasks);
-    node_api_users::add_services(routes, context, config, &manager);
+    node_api_users::add_services(routes, context, config, &manager, tasks);
     node_api_history::add_services(routes, context, config);
     node_api_channels::add_services(routes, context, config, &features.conversations);
     node_api_cluster::add_services(routes, context, config);

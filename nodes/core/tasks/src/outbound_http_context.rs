@@ -9,6 +9,7 @@ use std::{
 };
 
 use api_types::TenantName;
+use auth::{SecretSlot, SecretsKeys};
 use node::{
     directory::{Directory, SecretAccess},
     node_config::NodeConfig,
@@ -16,8 +17,8 @@ use node::{
     task_dispatcher::WorkerTaskError,
 };
 use proto::v1::{
-    HttpContext, ListGatewaysRequest, LookupError, document, peer_query_reply::PeerQueryResult,
-    peer_query_request::PeerQuery,
+    HttpContext, ListGatewaysRequest, LookupError, SecretValue, document,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 
 /// Timeout for asking a tenant's leader for its gateway addresses, when this node does not host the
@@ -37,6 +38,7 @@ pub struct OutboundHttpContextBuilder {
     /// The `--secrets` directory, with one file per secret. Its files take precedence over secrets
     /// stored in the cluster.
     secrets: Option<PathBuf>,
+    keys: SecretsKeys,
     logged: Mutex<BTreeMap<String, Instant>>,
 }
 
@@ -46,7 +48,13 @@ impl OutboundHttpContextBuilder {
         let port_of = |endpoint: &str| endpoint.rsplit_once(':')?.1.parse().ok();
         let ports = [config.http.map(|http| http.port()), port_of(&config.grpc)];
         let ports = ports.into_iter().flatten().map(u32::from).collect();
-        Self { shards, ports, secrets: config.secrets.clone(), logged: Mutex::default() }
+        Self {
+            shards,
+            ports,
+            secrets: config.secrets.clone(),
+            keys: SecretsKeys::new(&config.secrets_keys),
+            logged: Mutex::default(),
+        }
     }
 
     /// Returns the current egress rules and the named secrets for a tenant's request.
@@ -142,7 +150,26 @@ impl OutboundHttpContextBuilder {
                 }
             }
         }
-        access.value
+        self.decrypt(tenant, name, &access.value?)
+    }
+
+    /// Returns the text of a stored secret, or logs why this node cannot decrypt it.
+    pub fn decrypt(
+        &self,
+        tenant: TenantName<&str>,
+        name: &str,
+        value: &SecretValue,
+    ) -> Option<String> {
+        let text =
+            self.keys.decrypt(SecretSlot::Secret { tenant: tenant.wire_name(), name }, value);
+        let log = |status: &tonic::Status| {
+            let tenant = tenant.display_name();
+            let why = status.message();
+            self.log_throttled(why, || {
+                tracing::error!(tenant, secret = name, why, "cannot decrypt a secret")
+            });
+        };
+        text.inspect_err(log).ok()
     }
 }
 

@@ -35,6 +35,15 @@ impl SsoClient {
         self.run(tenant, BeginSso, login_task(provider, login), Vec::new(), false).await
     }
 
+    /// Returns why the provider's client secret cannot be used, if it cannot.
+    pub async fn secret_error(&self, tenant: u32, provider: &Provider) -> Option<String> {
+        let secrets =
+            Some(vec![provider.secret.clone()]).filter(|_| !provider.secret.is_empty())?;
+        let error = self.contexts.request_context(tenant, secrets).await.err()?;
+        let WorkerTaskError::Http(_, why) = error else { return None };
+        Some(format!("SSO is not set up completely: {why}; an admin must store the client secret"))
+    }
+
     /// Exchanges an authorization code for the user's account. `issuer` is the redirect's `iss`
     /// parameter, or empty.
     pub async fn redeem_code(

@@ -54,6 +54,17 @@ impl WebhookTasks {
             self.record_attempt(tenant, &webhook.subscription.name, &error);
             return Err(WorkerTaskError::Permanent(error));
         }
+        let decrypt = |row: &proto::v1::SecretRow| {
+            let text =
+                row.value.as_ref().and_then(|it| self.contexts.decrypt(tenant, &row.name, it));
+            let text = text.ok_or_else(|| {
+                WorkerTaskError::Temporary(
+                    "this node cannot decrypt the Authorization header".into(),
+                )
+            })?;
+            Ok::<_, WorkerTaskError>(proto::v1::SecretValue { text, ..Default::default() })
+        };
+        let authorization = webhook.authorization.as_ref().map(decrypt).transpose()?;
         let mut context = self.contexts.request_context(number, Vec::new()).await?;
         context.secrets.extend(value.map(|value| (name.clone(), value)));
         let mut document = webhook.document.clone();
@@ -61,7 +72,7 @@ impl WebhookTasks {
         Ok(WebhookEndpoint {
             document: Some(document),
             context: Some(context),
-            authorization: webhook.authorization.as_ref().and_then(|row| row.value.clone()),
+            authorization,
             sending_ms,
         })
     }

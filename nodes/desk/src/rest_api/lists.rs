@@ -35,6 +35,7 @@ pub(super) async fn serve(
     if is_export {
         set_field(&mut request, PAGE_SIZE, Value::U32(EXPORT_PAGE_SIZE))?;
     }
+    caller.is_export = is_csv;
     let reply = caller.call(&request).await?;
     let (body, token) = convert(move || {
         if is_csv {

@@ -14,7 +14,9 @@ use crate::{
     WebServerState,
     client_limits::UnknownToken,
     conversation_requests::{BodyLimit, body_limit},
-    node_client::{GrpcRequest, GrpcResponse, is_idempotent, is_retryable, retry_after_seconds},
+    node_client::{
+        GrpcRequest, GrpcResponse, export_mark, is_idempotent, is_retryable, retry_after_seconds,
+    },
     session_cookies,
 };
 
@@ -32,6 +34,8 @@ pub(super) struct RpcCaller {
     unknown_token: Option<UnknownToken>,
     /// The key that accompanies the RPC that makes the change.
     pub(super) idempotency_key: Option<IdempotencyKey>,
+    /// True if the client has asked for a CSV file.
+    pub(super) is_export: bool,
 }
 
 impl RpcCaller {
@@ -63,6 +67,7 @@ impl RpcCaller {
                 address,
                 unknown_token,
                 idempotency_key: None,
+                is_export: false,
             },
             permit,
         ))
@@ -144,7 +149,11 @@ impl RpcCaller {
             is_mutating: is_mutating && !may_repeat,
             session: Some(self.token.clone()),
             browser: Some(self.address),
-            metadata: key.map(IdempotencyKey::metadata).unwrap_or_default(),
+            metadata: key
+                .into_iter()
+                .flat_map(IdempotencyKey::metadata)
+                .chain(export_mark(self.is_export))
+                .collect(),
         };
         let result = Box::pin(self.desk.nodes.send_within(&request, self.route.timeout)).await;
         if let Some(key) = key {

@@ -124,7 +124,17 @@ pub enum CliError {
     NoDevCluster(String),
 }
 
+/// With mTLS, a node denies a method that it does not know, and allows it to no role.
+pub(crate) const UNKNOWN_WITH_MTLS: &str = "(allowed roles: none)";
+const UNSUPPORTED: &str =
+    "the node does not support this command and may be running an older release.";
+
 impl CliError {
+    /// Returns whether the node does not know the gRPC method.
+    pub(crate) fn is_unimplemented(&self) -> bool {
+        matches!(self, Self::Refused { why, .. } if why.starts_with(UNSUPPORTED) || why.contains(UNKNOWN_WITH_MTLS))
+    }
+
     /// Returns the process exit code for this error.
     pub fn exit_code(&self) -> u8 {
         match self {
@@ -151,9 +161,7 @@ impl CliError {
             Code::Unimplemented => Self::Refused {
                 what,
                 endpoint: endpoint.to_owned(),
-                why: format!(
-                    "the node does not support this command and may be running an older release. {why}"
-                ),
+                why: format!("{UNSUPPORTED} {why}"),
             },
             code => {
                 let why = if why.is_empty() { sanitize(code.description()) } else { why };

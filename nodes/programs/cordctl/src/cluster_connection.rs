@@ -54,6 +54,8 @@ pub struct ClusterConnection {
     is_timeout_given: bool,
     /// The tenant that requests apply to. `None` means all tenants.
     tenant: Option<AsciiMetadataValue>,
+    /// True if the output is CSV, which the audit log records as an export.
+    pub(crate) is_export: bool,
 }
 
 /// Determines how the timeout applies to a request.
@@ -137,6 +139,7 @@ impl ClusterConnection {
             timeout,
             is_timeout_given: options.timeout.is_some(),
             tenant: tenant.transpose()?,
+            is_export: false,
         })
     }
 

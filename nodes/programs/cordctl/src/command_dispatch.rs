@@ -26,7 +26,7 @@ use crate::{
     connection_contexts::apply_context,
     object_name_lookup::add_suggestion,
     object_names::NamedObjectKind,
-    output_rendering::OutputRenderer,
+    output_rendering::{OutputFormat, OutputRenderer},
 };
 
 /// Default timeout for commands that change or compare the configuration.
@@ -70,7 +70,9 @@ pub(crate) async fn dispatch(
         let mut connection = apply_context(&connection)?;
         connection.tenant =
             connection.tenant.filter(|name| !name.is_empty()).or_else(|| default_tenant.clone());
-        Ok(ClusterConnection::from_options(&connection)?.with_default_timeout(timeout))
+        let mut cluster = ClusterConnection::from_options(&connection)?;
+        cluster.is_export = matches!(output.format, OutputFormat::Csv);
+        Ok(cluster.with_default_timeout(timeout))
     };
 
     if waits {
@@ -102,6 +104,7 @@ fn default_timeout(command: &CliCommand) -> Option<Duration> {
         | CliCommand::Diff(_)
         | CliCommand::Import(_)
         | CliCommand::Delete(_)
+        | CliCommand::Audit(audit_command::AuditArgs { verify: true, .. })
         | CliCommand::History(_) => Some(APPLY_TIMEOUT),
         CliCommand::Backup(_) => Some(BACKUP_TIMEOUT),
         CliCommand::Node(node_command::NodeCommand::List)

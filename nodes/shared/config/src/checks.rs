@@ -21,6 +21,7 @@ pub(crate) mod secret_references;
 pub(crate) mod stored_passwords;
 pub(crate) mod transfer_permissions;
 pub(crate) mod unreachable_targets;
+pub(crate) mod user_safety;
 
 use api_types::v1::DocumentError;
 

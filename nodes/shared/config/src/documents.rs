@@ -13,6 +13,7 @@ pub(crate) mod evaluation_forms;
 pub(crate) mod http_requests;
 pub(crate) mod inboxes;
 pub(crate) mod ivr_flow_parser;
+mod login_policy;
 mod number_patterns;
 pub(crate) mod oauth_client;
 pub(crate) mod phone_number_parser;

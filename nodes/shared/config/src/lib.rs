@@ -39,12 +39,14 @@ pub use checks::recording_retention::{
     DEFAULT_GRACE_DAYS, recording_expiry, retention_grace_days, retention_policy,
     retention_settings,
 };
-pub use checks::secret_references::{SecretReference, secrets_in_use};
+pub use checks::secret_references::{
+    SecretDestination, SecretReference, documents_with_secrets, secret_destinations, secrets_in_use,
+};
 pub use checks::stored_passwords::remove_password_digests;
 pub use documents::audio_prompt_yaml::BUILT_IN_PROMPTS;
 pub use documents::inboxes::inbox_secrets;
 pub use documents::sms::sms_secrets;
-pub use documents::webhooks::{format_signing_key, signing_keys, webhook_origin};
+pub use documents::webhooks::{format_signing_key, signing_keys, webhook_origin, with_signing_key};
 pub use documents::yaml_printer::{to_json, to_yaml};
 pub use model::assignment_index::AssignmentIndex;
 pub use model::document_kinds::{

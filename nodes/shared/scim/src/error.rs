@@ -17,6 +17,14 @@ pub(crate) struct ScimError {
     detail: String,
     /// The `Allow` header of status 405.
     allow: &'static str,
+    refused: Option<Box<RefusedAction>>,
+}
+
+/// A change of a user that an admin must decide about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RefusedAction {
+    pub(crate) agent: String,
+    pub(crate) action: &'static str,
 }
 
 /// Returns a SCIM error with this HTTP status, for a failure outside the protocol.
@@ -32,7 +40,7 @@ pub(crate) fn quoted(input: &str) -> String {
 
 impl ScimError {
     pub(crate) fn new(status: u32, scim_type: &'static str, detail: impl Into<String>) -> Self {
-        Self { status, scim_type, detail: detail.into(), allow: "" }
+        Self { status, scim_type, detail: detail.into(), allow: "", refused: None }
     }
 
     pub(crate) fn invalid_syntax(detail: impl Into<String>) -> Self {
@@ -55,6 +63,14 @@ impl ScimError {
         Self::new(403, "", detail)
     }
 
+    pub(crate) fn for_user(self, agent: &str, action: &'static str) -> Self {
+        Self { refused: Some(Box::new(RefusedAction { agent: agent.to_owned(), action })), ..self }
+    }
+
+    pub(crate) fn refused(&self) -> Option<&RefusedAction> {
+        self.refused.as_deref()
+    }
+
     pub(crate) fn no_such_path() -> Self {
         Self::new(404, "", "there is no such path; /ResourceTypes lists the endpoints")
     }
@@ -69,7 +85,10 @@ impl ScimError {
     }
 
     pub(crate) fn into_response(self) -> ScimResponse {
-        let Self { status, scim_type, detail, allow } = self;
+        let Self { status, scim_type, detail, allow, refused } = self;
+        let what = refused.map(|it| format!("may not {} Agent {}", it.action, it.agent));
+        let what = what.unwrap_or_else(|| scim_type.to_owned());
+
         let mut body = json!({
             "schemas": ["urn:ietf:params:scim:api:messages:2.0:Error"],
             "status": status.to_string(),
@@ -84,7 +103,7 @@ impl ScimError {
             location: String::new(),
             allow: allow.to_owned(),
             // The detail may repeat personal data.
-            audit_outcome: format!("refused: {status} {scim_type}").trim_end().to_owned(),
+            audit_outcome: format!("refused: {status} {what}").trim_end().to_owned(),
         }
     }
 }

@@ -205,9 +205,11 @@ impl<'a> MemberChanges<'a> {
                 Some(user) => {
                     self.users.insert(name_of(user), (user, *action != Action::Remove));
                 }
+                // Entra ID sends nested groups, whose members it does not provision.
+                None if context.by_id(&GROUP, id).is_some() => {}
                 None if is_new || *action == Action::Add => {
                     return Err(ScimError::invalid_value(format!(
-                        "there is no user with the id {}; create the user first, and do not nest groups",
+                        "there is no user with the id {}; create the user first",
                         quoted(id)
                     )));
                 }

@@ -48,6 +48,8 @@ pub struct Environment<'a> {
     pub random: u128,
     /// Names of deleted agents. History is stored by name, so a new agent must not get one of them.
     pub former_agents: &'a BTreeSet<String>,
+    /// True if the cluster version can note a refusal in the user's document.
+    pub stores_refusals: bool,
 }
 
 /// Returns whether a request cannot change anything.
@@ -57,13 +59,13 @@ pub fn is_read(request: &ScimRequest) -> bool {
 }
 
 /// Answers a request. The response may be sent only after the plan has been committed. The plan is
-/// empty if the request is a read, changes nothing or fails.
+/// empty if the request is a read, changes nothing or fails, except to note a refusal.
 #[must_use]
 pub fn respond(
     environment: Environment<'_>,
     request: &ScimRequest,
 ) -> (ScimResponse, ConfigChangePlan) {
-    let Environment { store, tenant, now_ms, random, former_agents } = environment;
+    let Environment { store, tenant, now_ms, random, former_agents, stores_refusals } = environment;
     let context = Context { store, tenant, base_url: &request.base_url };
     let mut change = Change::new(context, now_ms, random, former_agents);
     match route(&mut change, request) {
@@ -71,7 +73,12 @@ pub fn respond(
         Ok(response) => {
             (ScimResponse { audit_outcome: change.summary(), ..response }, change.into_plan())
         }
-        Err(error) => (error.into_response(), ConfigChangePlan::default()),
+        Err(error) => {
+            let refused = error.refused().filter(|_| stores_refusals);
+            let upserts = refused.and_then(|it| users::with_refusal(context, it)).into_iter();
+            let plan = ConfigChangePlan { upserts: upserts.collect(), ..Default::default() };
+            (error.into_response(), plan)
+        }
     }
 }
 

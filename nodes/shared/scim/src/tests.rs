@@ -81,6 +81,7 @@ impl Server {
             now_ms,
             random,
             former_agents: &self.former_agents,
+            stores_refusals: true,
         };
         let (response, plan) = respond(environment, &request);
         self.commit(Ok(plan));
@@ -100,7 +101,11 @@ impl Server {
     fn fail(&mut self, line: &str, body: &Value) -> String {
         let (status, error) = self.send(line, body);
         assert_eq!(error["status"], status.to_string(), "{line} {body}: {error}");
-        assert_eq!(self.written, 0, "a failed request changes nothing");
+        let notes = usize::from(self.audit_outcome.contains("may not"));
+        assert!(
+            self.written <= notes,
+            "a failed request changes nothing but the note of a refusal"
+        );
         format!("{status} {}", error["scimType"].as_str().unwrap_or_default()).trim().to_owned()
     }
 

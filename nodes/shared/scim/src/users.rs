@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 
 use crate::{
     change::{Change, name_in_use, title_from, unique_name},
-    error::{Result, ScimError},
+    error::{RefusedAction, Result, ScimError},
     patch::Operation,
     resources::{self, Context, name_of, record_of},
     schema::USER,
@@ -105,9 +105,7 @@ fn new_user(
 pub(crate) fn delete(change: &mut Change<'_>, stored: &Document) -> Result<()> {
     let Context { store, tenant, .. } = change.before;
     let mut agent = agent_of(stored)?.clone();
-    if config::is_protected_from_scim(store, tenant, &agent) && agent.role() == UserRole::Admin {
-        return Err(refusal(&agent, "delete"));
-    }
+    check_may_leave(change.before, &agent)?;
 
     let ScimRecord { team_from_groups, role_from_groups, .. } = *record_of(stored);
     let record = ScimRecord { team_from_groups, role_from_groups, ..ScimRecord::default() };
@@ -159,9 +157,23 @@ fn save(
         agent.ha1_md5.clear();
         agent.ha1_sha256.clear();
     }
+    if agent.deactivated {
+        check_may_leave(context, old)?;
+    }
+    if context.store.is_emergency_account(context.tenant, &old.name)
+        && !old_name.is_empty()
+        && (is_renamed || is_email_changed)
+    {
+        let detail = "SCIM may not change the login name or the e-mail address of an emergency account; do so in Cordboard";
+        return Err(ScimError::forbidden(detail).for_user(&old.name, "rename"));
+    }
     if config::is_protected_from_scim(context.store, context.tenant, old) {
         let is_linked = !old_name.is_empty();
         check_protected(old, agent.deactivated, is_linked && (is_renamed || is_email_changed))?;
+        // Only an admin can have entered this address, and SSO must now find the user by it.
+        if old.login_name.is_empty() && !is_taken && old.email.eq_ignore_ascii_case(user_name) {
+            user_name.clone_into(&mut agent.login_name);
+        }
     } else {
         if !is_taken {
             user_name.clone_into(&mut agent.login_name);
@@ -175,32 +187,65 @@ fn save(
         title = display_name(&attributes).or_else(|| full_name(&attributes)).unwrap_or(title);
     }
 
-    agent.scim = Some(Box::new(change.record(&USER, stored, attributes)?));
+    let mut record = change.record(&USER, stored, attributes)?;
+    // An unrelated change must not hide that a leaver is still active.
+    let is_settled = agent.deactivated != old.deactivated || is_renamed;
+    record.refused_action =
+        if is_settled { String::new() } else { record_of(stored).refused_action.clone() };
+    agent.scim = Some(Box::new(record));
     config::follow_groups(context.store, context.tenant, &mut agent);
     let document = Document { kind: Some(Kind::Agent(agent)), title, ..stored.clone() };
     change.put(&document);
     Ok(document)
 }
 
-/// Refuses the changes with which the holder of a token could take over a powerful account, or lock
-/// the admins out. Any other such user can be deactivated when they leave.
+/// Refuses the changes with which the holder of a token could take over a powerful account.
 fn check_protected(old: &Agent, deactivated: bool, changes_login: bool) -> Result<()> {
-    match (old.deactivated, deactivated) {
-        (true, false) => Err(refusal(old, "reactivate")),
-        (false, true) if old.role() == UserRole::Admin => Err(refusal(old, "deactivate")),
+    let (action, verb) = match (old.deactivated, deactivated) {
+        (true, false) => ("reactivate", "reactivate"),
         (false, false) if changes_login => {
-            Err(refusal(old, "change the login name or the e-mail address of"))
+            ("rename", "change the login name or the e-mail address of")
         }
-        _ => Ok(()),
-    }
+        _ => return Ok(()),
+    };
+    let detail = format!(
+        "SCIM may not {verb} this user, because their role {} was assigned in Cordboard; change \
+         the user there, or set `scim_access` to all-users",
+        old.role().word()
+    );
+    Err(ScimError::forbidden(detail).for_user(&old.name, action))
 }
 
-fn refusal(agent: &Agent, action: &str) -> ScimError {
-    let role = agent.role().word();
-    ScimError::forbidden(format!(
-        "SCIM may not {action} this user, because their role {role} was assigned in Cordboard; \
-         change the user there, or set `scim_access` to all-users"
-    ))
+/// Refuses to deactivate the users whom a tenant needs when its identity provider fails or is misused.
+fn check_may_leave(Context { store, tenant, .. }: Context<'_>, user: &Agent) -> Result<()> {
+    let is_other_admin = |document: &Document| {
+        agent_of(document).is_ok_and(|other| {
+            other.role() == UserRole::Admin && !other.deactivated && other.name != user.name
+        }) && document.tenant == tenant
+    };
+    let reason = if user.deactivated {
+        return Ok(());
+    } else if store.is_emergency_account(tenant, &user.name) {
+        "the login policy names them as an emergency account"
+    } else if user.role() == UserRole::Admin
+        && config::is_protected_from_scim(store, tenant, user)
+        && !store.of_kind_named("Agent").any(|other| is_other_admin(other))
+    {
+        "they are the last admin"
+    } else {
+        return Ok(());
+    };
+    let detail = format!("SCIM may not deactivate this user, because {reason}; do so in Cordboard");
+    Err(ScimError::forbidden(detail).for_user(&user.name, "deactivate"))
+}
+
+/// Returns a user's document with the note of a refusal, unless it has that note.
+pub(crate) fn with_refusal(context: Context<'_>, refused: &RefusedAction) -> Option<Document> {
+    let mut document = context.by_name(&USER, &refused.agent)?.clone();
+    let Some(Kind::Agent(agent)) = &mut document.kind else { return None };
+    let record = agent.scim.as_mut().filter(|record| record.refused_action != refused.action)?;
+    refused.action.clone_into(&mut record.refused_action);
+    Some(document)
 }
 
 /// Returns the names of the agents who log in with this name, by password or by SSO.

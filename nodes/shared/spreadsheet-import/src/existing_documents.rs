@@ -21,6 +21,10 @@ pub struct ExistingDocuments {
     by_name: HashMap<String, Document>,
     /// The names of the tenant's agents, by case-folded login name.
     by_login_name: HashMap<String, String>,
+    /// The names of the tenant's active agents, by case-folded e-mail address. `None` marks a shared one.
+    by_email: HashMap<String, Option<String>>,
+    /// The names that deleted users had.
+    pub(super) deleted_agents: Vec<String>,
     /// The resources of the other kinds, by tenant and kind.
     references: HashMap<String, HashMap<&'static str, ReferenceIndex>>,
     /// The tenant in which the import creates new resources. It is empty for the default tenant.
@@ -32,6 +36,16 @@ pub struct ExistingDocuments {
     pub(super) explicit_name: Option<String>,
     /// The file's name without its extension, which names a calendar that has no other name.
     pub(super) file: String,
+}
+
+/// Who an existing user with the full name of a row is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Namesake {
+    Nobody,
+    SamePerson,
+    AnotherPerson,
+    /// Only the name is known to be the same.
+    Unclear,
 }
 
 /// The names of one tenant's resources of one kind. In the maps, `None` marks a key that several
@@ -57,6 +71,14 @@ impl ExistingDocuments {
                     let folded = config::fold_login_name(login_name);
                     existing.by_login_name.insert(folded, key.name.clone());
                 }
+                if let Some(Kind::Agent(agent)) = &document.kind
+                    && is_in_tenant
+                    && !agent.deactivated
+                    && !agent.email.is_empty()
+                {
+                    let owner = existing.by_email.entry(config::fold_login_name(&agent.email));
+                    owner.and_modify(|it| *it = None).or_insert_with(|| Some(key.name.clone()));
+                }
                 // Names of per-tenant resources, such as callers, can repeat across tenants, so
                 // only those of the selected tenant are used.
                 if is_in_tenant || key.kind.scope != DocumentScope::Tenant {
@@ -80,6 +102,11 @@ impl ExistingDocuments {
         Self { explicit_name: explicit_name.filter(|name| !name.is_empty()), file, ..self }
     }
 
+    /// Sets the names of the deleted users, which no new user gets.
+    pub fn with_deleted_agents(self, deleted_agents: Vec<String>) -> Self {
+        Self { deleted_agents, ..self }
+    }
+
     /// Sets the options of an import of agents.
     pub fn with_options(self, options: UserImportOptions) -> Self {
         Self { options, ..self }
@@ -100,10 +127,37 @@ impl ExistingDocuments {
         self.by_login_name.get(&config::fold_login_name(login_name)).map(String::as_str)
     }
 
-    /// Returns whether the named agent has a login name or belongs to another tenant.
-    pub(super) fn is_another_user(&self, name: &str) -> bool {
-        let user = self.by_name.get(name);
-        user.is_some_and(|user| login_name(user).is_some() || user.tenant != self.tenant)
+    /// Returns the name of the tenant's only agent whose login name or e-mail address this is.
+    pub(super) fn agent_by_address(&self, address: &str) -> Option<&str> {
+        let by_email = || self.by_email.get(&config::fold_login_name(address))?.as_deref();
+        self.agent_by_login_name(address).or_else(by_email)
+    }
+
+    /// Compares a row with the agent whose name was derived from the row's full name. `address` is the
+    /// row's login name or e-mail address, by which no agent was found.
+    pub(super) fn compare_namesake(
+        &self,
+        name: &str,
+        address: Option<&str>,
+        extensions: &[String],
+    ) -> Namesake {
+        let Some(user @ Document { kind: Some(Kind::Agent(agent)), .. }) = self.by_name.get(name)
+        else {
+            return Namesake::Nobody;
+        };
+        let has_other_address = address.is_some_and(|address| {
+            let known = [&agent.login_name, &agent.email].into_iter().filter(|it| !it.is_empty());
+            known.map(|it| it.eq_ignore_ascii_case(address)).max() == Some(false)
+        });
+        if has_other_address || user.tenant != self.tenant {
+            Namesake::AnotherPerson
+        } else if self.options.matches_names
+            || (!agent.deactivated && extensions.contains(&agent.extension))
+        {
+            Namesake::SamePerson
+        } else {
+            Namesake::Unclear
+        }
     }
 
     /// Returns the phone numbers, prefixes or extension of the named resource.

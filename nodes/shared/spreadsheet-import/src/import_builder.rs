@@ -154,7 +154,10 @@ impl DocumentBuilder<'_> {
         };
         let RowName { name, title, instead_of } =
             self.names.take(&mut texts).unwrap_or_else(|error| {
-                let (field, title) = name_column(|column| column == ImportColumnKind::Number);
+                let (field, title) = match self.import_kind {
+                    ImportKind::Agents => name_column(ImportColumnKind::holds_names),
+                    _ => name_column(|column| column == ImportColumnKind::Number),
+                };
                 errors.push((field, title, error));
                 RowName::default()
             });

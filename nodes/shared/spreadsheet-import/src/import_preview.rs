@@ -1,7 +1,7 @@
 //! Runs an import for the web application. Unlike `cordctl import`, it reports problems as data, so
 //! that the user can correct the column mapping and try again.
 
-use api_types::v1::{Document, DocumentError};
+use api_types::v1::{DocumentError, DocumentList};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -23,6 +23,8 @@ pub struct ImportOptions {
     pub columns: Vec<ColumnChoice>,
     /// Whether the teams and skills that do not exist are created.
     pub create_missing: bool,
+    /// See [`UserImportOptions::matches_names`].
+    pub match_names: bool,
     /// The order of day and month in a history file or shift file.
     pub date_order: Option<crate::planning_files::DateOrder>,
 }
@@ -82,7 +84,7 @@ pub fn preview(
     import_kind: ImportKind,
     bytes: &[u8],
     options: &ImportOptions,
-    documents: Vec<Document>,
+    DocumentList { documents, deleted_agents, .. }: DocumentList,
     year: u32,
 ) -> ImportPreview {
     let meanings = selectable_columns(import_kind).iter().map(|it| it.column.id()).collect();
@@ -94,9 +96,16 @@ pub fn preview(
         Some(options.calendar_name.clone()).filter(|_| import_kind == ImportKind::Calendars);
     // The user sees what each column will set, and can ignore it.
     let creates_missing = options.create_missing;
+    let matches_names = options.match_names;
     let existing = ExistingDocuments::new(import_kind, documents, tenant)
         .with_names(calendar_name, file_stem.to_owned())
-        .with_options(UserImportOptions { reads_roles: true, reads_emails: true, creates_missing });
+        .with_deleted_agents(deleted_agents)
+        .with_options(UserImportOptions {
+            reads_roles: true,
+            reads_emails: true,
+            creates_missing,
+            matches_names,
+        });
     if let Err(errors) = preview.read(import_kind, bytes, options, &existing, year) {
         preview.errors.extend(errors.into_iter().map(ImportMessage::about_file));
     }
@@ -162,7 +171,7 @@ mod tests {
     fn preview_of(csv: &str, columns: &Value) -> Value {
         let options = json!({ "file_name": "staff.csv", "columns": columns });
         let options = serde_json::from_value(options).expect("the options are valid");
-        json!(preview(ImportKind::Agents, csv.as_bytes(), &options, Vec::new(), 2026))
+        json!(preview(ImportKind::Agents, csv.as_bytes(), &options, DocumentList::default(), 2026))
     }
 
     #[test]
@@ -194,7 +203,13 @@ mod tests {
         let csv = "Login,Rolle,E-Mail,Team,Skills\nanna,Administrator,anna@example.com,Früh Schicht,German:80\n";
         let documents_of = |create_missing: bool| {
             let options = ImportOptions { create_missing, ..ImportOptions::default() };
-            let read = preview(ImportKind::Agents, csv.as_bytes(), &options, Vec::new(), 2026);
+            let read = preview(
+                ImportKind::Agents,
+                csv.as_bytes(),
+                &options,
+                DocumentList::default(),
+                2026,
+            );
             let missing: Vec<_> = read.missing.iter().map(|it| (it.kind, &*it.title)).collect();
             assert_eq!(missing, [("Skill", "German"), ("Team", "Früh Schicht")]);
             let lines = read.files.iter().flat_map(|file| file.text.lines());

@@ -87,6 +87,8 @@ pub struct UserImportOptions {
     pub reads_emails: bool,
     /// Creates the teams and skills that the file names and that do not exist.
     pub creates_missing: bool,
+    /// Lets a row update the user who has its full name, although nothing else identifies them.
+    pub matches_names: bool,
 }
 
 /// Maximum size of an import file, enough for 100,000 rows of 50 columns.

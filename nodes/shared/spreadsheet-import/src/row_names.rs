@@ -7,11 +7,11 @@ use config::limits::is_name;
 use super::{
     CellError, ImportKind, cell_parsing,
     column_headers::ImportColumnKind::{
-        Company, Extension, FamilyName, GivenName, Login, MiddleName, Name, Number, Title,
+        Company, Email, Extension, FamilyName, GivenName, Login, MiddleName, Name, Number, Title,
     },
     column_mapping::{MappedWorksheet, RowTexts},
     document_names::{GeneratedName, NameGenerator, comparable},
-    existing_documents::ExistingDocuments,
+    existing_documents::{ExistingDocuments, Namesake},
 };
 
 /// The name and title of the resource that a row describes.
@@ -39,7 +39,9 @@ pub(super) struct RowNames<'a> {
 
 impl<'a> RowNames<'a> {
     pub(super) fn new(import_kind: ImportKind, existing: &'a ExistingDocuments) -> Self {
-        let generator = NameGenerator::new(import_kind == ImportKind::Agents, existing.titles());
+        let mut generator =
+            NameGenerator::new(import_kind == ImportKind::Agents, existing.titles());
+        existing.deleted_agents.iter().for_each(|name| generator.reserve(name));
         let assigned = HashMap::new();
         Self {
             import_kind,
@@ -107,10 +109,8 @@ impl<'a> RowNames<'a> {
             ImportKind::Agents => {
                 match (login, login_name, title.or_else(|| full_name(name, parts))) {
                     (Some(login), _, title) => return Ok(stated(login, title)),
-                    (None, Some(login_name), title) => {
-                        return Ok(stated(self.agent_for(&login_name, title.as_deref()), title));
-                    }
-                    (None, None, title) => title,
+                    (None, None, None) => None,
+                    (None, login_name, title) => return self.agent_for(login_name, title, row),
                 }
             }
             ImportKind::Calendars => match (&self.existing.explicit_name, name) {
@@ -141,17 +141,43 @@ impl<'a> RowNames<'a> {
         Some(cell.text.clone())
     }
 
-    /// Returns the name of the agent who has a login name, or else derives one from the person's name.
-    fn agent_for(&mut self, login_name: &str, title: Option<&str>) -> String {
-        if let Some(name) = self.existing.agent_by_login_name(login_name) {
-            return name.to_owned();
+    /// Finds the agent who has the row's address, or else derives a name from the person's name. A
+    /// name alone never identifies a user, whose account would pass to a namesake.
+    fn agent_for(
+        &mut self,
+        login_name: Option<String>,
+        title: Option<String>,
+        row: &mut RowTexts<'_>,
+    ) -> Result<RowName, CellError> {
+        let existing = self.existing;
+        let address = login_name.or_else(|| row.get_mut(Email).map(|cell| cell.text.clone()));
+        if let Some(name) = address.as_deref().and_then(|it| existing.agent_by_address(it)) {
+            self.generator.reserve(name);
+            return Ok(RowName { name: name.to_owned(), title, instead_of: None });
         }
-        let person = title.or_else(|| login_name.split('@').next()).unwrap_or_default();
+
+        let local_part = address.as_deref().and_then(|address| address.split('@').next());
+        let person = title.as_deref().or(local_part).unwrap_or_default();
+        let extensions: Vec<String> = numbers(row).collect();
+        let compare = |name: &str| existing.compare_namesake(name, address.as_deref(), &extensions);
+        // A user whose name has been respelled is recognised by their extension.
+        let is_same =
+            |name: &str| existing.numbers_of(name).iter().any(|it| extensions.contains(it));
         loop {
-            // A namesake who has another login name is another person.
-            let name = self.generator.generate(person, |_| false).name;
-            if !self.existing.is_another_user(&name) {
-                return name;
+            let GeneratedName { name, instead_of } = self.generator.generate(person, is_same);
+            match compare(&name) {
+                Namesake::Nobody | Namesake::SamePerson => {
+                    return Ok(RowName { name, title, instead_of });
+                }
+                Namesake::AnotherPerson => {}
+                Namesake::Unclear => {
+                    let message = format!(
+                        "the user {name} has the same name, and no login or e-mail address \
+                         shows whether this is the same person"
+                    );
+                    let allowed = "a Login column, an address in both the user and the row (--emails), or matching by name (--match-names)";
+                    return Err(CellError::new(message, allowed));
+                }
             }
         }
     }

@@ -388,8 +388,23 @@ fn different_names_stay_apart_and_keep_their_documents() {
     assert_eq!(names(&later.documents), ["a-b-ltd-3", "wangwei-2", "a-b-ltd-2", "a-b-ltd"]);
 
     let existing = "{kind: Agent, name: wangwei, title: 王伟}";
-    let agents = import_into(ImportKind::Agents, "full name\n汪伟\n王伟\n", existing);
-    assert_eq!(names(&agents.documents), ["wangwei-2", "wangwei"]);
+    let agents = import_into(ImportKind::Agents, "full name\n汪伟\n", existing);
+    assert_eq!(names(&agents.documents), ["wangwei-2"]);
+}
+
+#[test]
+fn a_user_is_matched_by_address_and_never_by_name_alone() {
+    let existing =
+        "{kind: Agent, name: maria-garcia, title: Maria Garcia, email: maria@example.com}
+--- {kind: Agent, name: anna, title: Anna Berg, email: anna@example.com}";
+    let text = "Full name,Login\nMaria Garcia,maria2@example.com\nAnna Berg,ANNA@example.com\n";
+    assert_eq!(
+        names(&import_into(ImportKind::Agents, text, existing).documents),
+        ["maria-garcia-2", "anna"]
+    );
+
+    let namesake = try_import(ImportKind::Agents, "Full name\nMaria Garcia\n", existing);
+    assert_mentions(&namesake.expect("the table is usable").errors, "--match-names");
 }
 
 #[test]

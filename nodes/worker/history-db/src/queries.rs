@@ -21,6 +21,7 @@ mod participants;
 mod performance_report;
 mod problem_calls;
 mod report_totals;
+mod stored_audit_records;
 #[cfg(test)]
 mod tests;
 mod totals_reader;
@@ -60,6 +61,9 @@ impl Database {
             }
             Request::AuditEntries(query, responder) => {
                 responder.reply(audit_entries::run(self, task, &query).await?)
+            }
+            Request::StoredAuditRecords(_, responder) => {
+                responder.reply(stored_audit_records::run(self, task).await?)
             }
             Request::Report(query, responder) => {
                 responder.reply(contact_report::run(self, task, &query).await?)

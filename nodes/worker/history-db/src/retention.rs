@@ -1,7 +1,7 @@
 //! Deletes history that has passed its tenant's retention period.
 //!
 //! Each transaction deletes a bounded number of rows, so that ingest never waits long for it. The
-//! audit log belongs to no tenant and is kept.
+//! audit log belongs to no tenant, and has a period of its own.
 
 use api_types::{TenantName, v1::ExpireHistoryTask};
 
@@ -31,6 +31,9 @@ impl Database {
     #[async_macros::boxed]
     pub async fn expire(&self, task: &ExpireHistoryTask) -> Result<bool, Error> {
         let mut total = Progress::default();
+        if task.audit_before_ms > 0 {
+            total.add(self.expire_audit_log(task.audit_before_ms).await?);
+        }
         for (name, &before_ms) in &task.before_ms_by_tenant {
             if total.rows >= ROWS_PER_TASK {
                 return Ok(true);
@@ -48,6 +51,16 @@ impl Database {
             total.has_more |= progress.has_more;
         }
         Ok(total.has_more)
+    }
+
+    /// Keeps the newest expired record, to which the oldest unexpired one is chained.
+    async fn expire_audit_log(&self, before_ms: u64) -> Result<u64, Error> {
+        let expired = "at < (SELECT MAX(at) FROM stored_audit_log WHERE at < $1) ORDER BY at";
+        let mut tx = self.begin_for_all(&[]).await?;
+        let params = [Value::Time(before_ms)];
+        let rows = tx.delete_some("stored_audit_log", expired, &params, ROWS_PER_STEP).await?;
+        tx.commit().await?;
+        Ok(rows)
     }
 }
 

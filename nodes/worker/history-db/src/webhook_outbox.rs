@@ -130,7 +130,7 @@ async fn enqueue_at(
         let records = task
             .records
             .iter()
-            .filter(|record| TenantName::new(&record.tenant) == tenant)
+            .filter(|record| api_types::audit_subject::tenant_of(record) == Some(tenant))
             .filter(|record| record.at_ms >= webhook.created_ms)
             .filter(|record| queue_filter::accepts_record(webhook, record));
         let events: Vec<_> = records.filter_map(|it| Event::of(it, &webhook.events)).collect();

@@ -233,6 +233,8 @@ pub mod history {
         Changes(ListContactChangesRequest)
             -> (reply.Changes: Option<ListContactChangesResponse>, next: NextPage) => QUERY;
         AuditEntries(ListAuditEntriesRequest) -> (reply.AuditEntries: AuditEntryList, next: NextPage) => QUERY;
+        StoredAuditRecords(ListStoredAuditRecordsRequest)
+            -> (reply.StoredAuditRecords: StoredAuditRecordList, next: NextPage) => REPORT;
         Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => REPORT;
         Performance(PerformanceQuery) -> (reply.Performance: PerformanceReport, next: NextPage) => REPORT;
         Plain(PlainQuery as query) -> (reply.Plain: Vec<u8>, next: NextPage) => of_plain_query(query);

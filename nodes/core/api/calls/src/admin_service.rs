@@ -410,9 +410,20 @@ impl admin_server::Admin for AdminService {
             return Err(not_found_status("document", &filter.name, "get"));
         }
 
+        let lists_agents = filter.name.is_empty() && filter.kind.eq_ignore_ascii_case("agent");
+        let deleted_agents = match lists_agents || filter == GetDocumentsRequest::default() {
+            true => self.querier.deleted_agents(scope.tenant().unwrap_or_default()).await,
+            false => Vec::new(),
+        };
+
         // Printing thousands of agents on this thread would hold up the live data of every tab.
         let version = directory.version;
-        let print = move || DocumentList { version, yaml: config::to_yaml(&documents), documents };
+        let print = move || DocumentList {
+            version,
+            yaml: config::to_yaml(&documents),
+            documents,
+            deleted_agents,
+        };
         let list = tokio::task::spawn_blocking(print).await;
         list.map(Response::new)
             .map_err(|_| Status::unavailable("the node is stopping; try another node"))

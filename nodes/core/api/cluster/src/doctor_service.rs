@@ -9,6 +9,7 @@ mod cluster_checks;
 mod comparisons;
 mod data_checks;
 mod processes;
+mod security_checks;
 #[cfg(test)]
 mod tests;
 
@@ -18,8 +19,8 @@ use futures::{Stream, StreamExt as _, future::ready, stream};
 use health::checks::{Check, check_certificates, with_clock_readings};
 use mtls::{AccessRole, ClusterTls, GrpcCaller};
 use node::{
-    gateway_relay::GatewayRelay, rbac::require_caller_name, shard_router::ShardRouter,
-    task_dispatcher::TaskDispatcher,
+    NodeContext, gateway_relay::GatewayRelay, rbac::require_caller_name,
+    secret_encryption::SecretEncryption, task_dispatcher::TaskDispatcher,
 };
 use node_api::{cluster_querier::ClusterQuerier, grpc_errors::not_loaded_status};
 use proto::v1::{
@@ -46,6 +47,7 @@ pub(crate) struct DoctorService {
     querier: ClusterQuerier,
     dispatcher: TaskDispatcher,
     trust: ClusterTls,
+    encryption: SecretEncryption,
     gateways: GatewayRelay<GatewayCheckRequest>,
     runs: Arc<Semaphore>,
 }
@@ -146,10 +148,11 @@ impl doctor_server::Doctor for DoctorService {
 }
 
 impl DoctorService {
-    pub(crate) fn new(shards: ShardRouter, dispatcher: TaskDispatcher, trust: ClusterTls) -> Self {
+    pub(crate) fn new(context: &NodeContext, trust: ClusterTls) -> Self {
         Self {
-            querier: ClusterQuerier { shards },
-            dispatcher,
+            querier: ClusterQuerier { shards: context.shards.clone() },
+            dispatcher: context.dispatcher.clone(),
+            encryption: context.encryption.clone(),
             trust,
             gateways: GatewayRelay::default(),
             runs: Arc::new(Semaphore::new(RUNS_MAX)),

@@ -10,38 +10,38 @@ mod request_summaries;
 use std::{
     collections::BTreeSet,
     future::Future,
-    net::IpAddr,
     pin::Pin,
     task::{Context, Poll},
-    time::Duration,
 };
 
 use api_types::{
     TenantName,
+    audit_subject::split_subject,
     rpc_policies::{self, Audit, Method},
 };
 use axum::body::{HttpBody, to_bytes};
 use bytes::Bytes;
-use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
+use mtls::{AccessRole, GrpcCaller};
 use node::{
     grpc_metadata::{FORWARDED_HEADER, FROM_NODE_HEADER},
-    shard_router::{ShardRouter, audit_rejection_status},
+    shard_router::ShardRouter,
 };
-use proto::v1::{AuditLine, WriteAuditRequest};
+use proto::v1::AuditLine;
 use tonic::{
     Status,
     body::Body,
-    codegen::http::{HeaderMap, Request, Response},
+    codegen::http::{Request, Response},
 };
 use tower::{Layer, Service};
 
-use crate::{large_requests, tenant_scope::TENANT_HEADER};
+use crate::{
+    audit_records::{client_address, sanitise, write_record},
+    large_requests,
+    list_audit::ListAudit,
+    tenant_scope::TENANT_HEADER,
+};
 
 pub use audit_trail_service::AuditTrailService;
-pub use request_summaries::sanitise;
-
-/// Timeout for writing an audit record.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A response extension with which a handler describes a request's outcome for the audit log, in
 /// place of the gRPC status. It must not contain a caller ID.
@@ -58,14 +58,15 @@ pub struct ChangedTenants(pub BTreeSet<TenantName>);
 pub struct AuditLayer {
     shards: ShardRouter,
     bytes_max: usize,
+    lists: ListAudit,
 }
 
 impl AuditLayer {
     /// Creates a layer that writes through `shards` and reads at most `bytes_max` bytes of a
     /// request.
     #[must_use]
-    pub const fn new(shards: ShardRouter, bytes_max: usize) -> Self {
-        Self { shards, bytes_max }
+    pub fn new(shards: ShardRouter, bytes_max: usize) -> Self {
+        Self { lists: ListAudit::new(shards.clone()), shards, bytes_max }
     }
 }
 
@@ -102,8 +103,9 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let Some(change) = audited_method(request.uri().path()).filter(|_| !is_forwarded(&request))
-        else {
+        let method = rpc_policies::find(request.uri().path()).filter(|_| !is_forwarded(&request));
+        let Some(change) = method.filter(|method| !matches!(method.audit, Audit::None)) else {
+            method.into_iter().for_each(|method| self.audit.lists.record(method, &request));
             return futures::future::Either::Left(self.inner.call(request));
         };
         // Tower requires a request to go to the same service instance on which `poll_ready`
@@ -215,11 +217,7 @@ impl AuditLayer {
                 method: change.name.replace('/', "."),
                 subject: match tenant {
                     Some(tenant) => {
-                        format!(
-                            "tenant {}, {}",
-                            request_summaries::sanitise(tenant),
-                            summary.subject
-                        )
+                        format!("tenant {}, {}", sanitise(tenant), summary.subject)
                     }
                     None => summary.subject,
                 },
@@ -239,49 +237,6 @@ impl AuditLayer {
     }
 }
 
-/// Writes an audit record and returns its random ID, or `None` if the cluster version has no
-/// audit log. An error begins with `consequence`, which says what the failure has prevented.
-pub async fn write_record(
-    shards: &ShardRouter,
-    record: AuditLine,
-    request_record_id: u64,
-    consequence: &str,
-) -> Result<Option<u64>, Status> {
-    let name = getrandom::u64()
-        .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
-    // Avoid 0 as the audit record's ID, because 0 means "none" when one record refers to
-    // another.
-    let name = name.max(1);
-    let method = record.method.clone();
-    let request = WriteAuditRequest { line: Some(record), name, of_name: request_record_id };
-    let written = shards.write_audit(request, WRITE_TIMEOUT).await.map_err(|error| {
-        let why = Status::from(error);
-        Status::unavailable(format!(
-            "{consequence}, because the audit log could not be written: {}",
-            why.message()
-        ))
-    })?;
-    let reply = written.map_err(|rejection| audit_rejection_status(&rejection))?;
-    if reply.unaudited {
-        tracing::warn!(
-            method,
-            "a change was not audited: the audit log requires cluster version 4; run `cordctl upgrade finish`"
-        );
-        return Ok(None);
-    }
-    Ok(Some(name))
-}
-
-/// Splits a record's subject into its tenant, which is `main` if it names none, and the rest.
-/// A subject with an empty or unterminated name belongs to no tenant.
-pub fn split_subject(subject: &str) -> (Option<TenantName<&str>>, &str) {
-    let Some(rest) = subject.strip_prefix("tenant ") else {
-        return (Some(TenantName::DEFAULT), subject);
-    };
-    let Some((name, rest)) = rest.split_once([',', ':']) else { return (None, subject) };
-    ((!name.is_empty()).then(|| TenantName::new(name)), rest.trim_start())
-}
-
 /// Removes the tenant from a subject if the request has changed other tenants, which a client with a
 /// certificate can do. The named tenant's auditors must not read the others' document names.
 fn subject_of_outcome<'a>(subject: &'a str, changed: Option<&ChangedTenants>) -> &'a str {
@@ -289,11 +244,6 @@ fn subject_of_outcome<'a>(subject: &'a str, changed: Option<&ChangedTenants>) ->
     let tenant = tenant.unwrap_or_default();
     let has_others = changed.is_some_and(|all| all.0.iter().any(|it| it.as_ref() != tenant));
     if has_others && !tenant.is_default() { rest } else { subject }
-}
-
-/// Returns the RPC at this path if its calls are audited.
-fn audited_method(path: &str) -> Option<&'static Method> {
-    rpc_policies::find(path).filter(|method| !matches!(method.audit, Audit::None))
 }
 
 /// Returns whether the request was forwarded by another node, which has already audited it.
@@ -308,16 +258,6 @@ fn is_forwarded(request: &Request<Body>) -> bool {
                 || request.headers().contains_key(FROM_NODE_HEADER)
         }
     }
-}
-
-/// Returns the client's IP address. For a browser, the desk web server passes it in a request
-/// header.
-pub fn client_address(caller: Option<&GrpcCaller>, headers: &HeaderMap) -> String {
-    let session_caller = caller.filter(|caller| caller.proxy_role.is_some());
-    let browser = session_caller
-        .and_then(|_| headers.get(BROWSER_ADDRESS_HEADER)?.to_str().ok()?.parse::<IpAddr>().ok());
-    let address = browser.or_else(|| caller?.address.map(|at| at.ip()));
-    address.map(|address| address.to_string()).unwrap_or_default()
 }
 
 /// Extracts the single length-prefixed gRPC message of a unary request. Compression is not

@@ -77,6 +77,15 @@ impl ClusterQuerier {
         }
     }
 
+    /// Returns the names of a tenant's deleted users, as this node's replica has them.
+    pub async fn deleted_agents(&self, tenant: api_types::TenantName<&str>) -> Vec<String> {
+        let tenant = tenant.wire_name().to_owned();
+        let read = move |directory: &node::directory::Directory| {
+            directory.former_users().of_tenant(&tenant).map(|user| user.name.clone()).collect()
+        };
+        self.shards.queries().read_local_directory(read).await.unwrap_or_default()
+    }
+
     /// Reads the cluster directory and the requested configuration documents from the leader of
     /// shard 0. A leader that runs an earlier release ignores the filter and returns all documents.
     pub async fn documents(

@@ -7,6 +7,7 @@
 
 pub mod access_control;
 pub mod audit_layer;
+pub mod audit_records;
 pub mod call_summaries;
 pub mod cluster_overview;
 pub mod cluster_querier;
@@ -15,6 +16,7 @@ pub mod feature_gates;
 pub mod grpc_errors;
 pub mod idempotency_layer;
 pub mod large_requests;
+mod list_audit;
 pub mod long_errors;
 pub mod page_tokens;
 pub mod read_audit;

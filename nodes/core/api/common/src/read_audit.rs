@@ -13,9 +13,9 @@ use mtls::GrpcCaller;
 use node::shard_router::ShardRouter;
 use proto::v1::AuditLine;
 use tokio::time::Instant;
-use tonic::{Request, Status};
+use tonic::{Request, Status, codegen::http::HeaderMap};
 
-use crate::audit_layer::{client_address, write_record};
+use crate::audit_records::{client_address, write_record, write_record_later};
 
 /// How long one record covers a client's further requests.
 const WINDOW: Duration = Duration::from_secs(300);
@@ -60,19 +60,9 @@ impl ReadAudit {
 
     /// Returns once the audit log has a record that covers the request.
     pub async fn record<T>(&self, request: &Request<T>, read: AuditedRead) -> Result<(), Status> {
-        let caller = request.extensions().get::<GrpcCaller>();
-        let identity = caller.and_then(|caller| caller.identity.as_ref());
-        let record = AuditLine {
-            who: identity.map_or_else(|| "somebody".to_owned(), |it| it.name.clone()),
-            role: identity.map_or_else(|| "none".to_owned(), |it| it.role.to_string()),
-            method: read.method.to_owned(),
-            subject: read.subject,
-            outcome: "done".to_owned(),
-            from: client_address(caller, request.metadata().as_ref()),
-            ..AuditLine::default()
-        };
-        let reading = [read.object, record.who.clone(), record.role.clone(), record.from.clone()];
-        if !read.is_always_recorded && self.recent().contains(&reading, Instant::now()) {
+        let is_always_recorded = read.is_always_recorded;
+        let (record, reading) = read.by(request.extensions().get(), request.metadata().as_ref());
+        if !is_always_recorded && self.recent().contains(&reading, Instant::now()) {
             return Ok(());
         }
         Box::pin(write_record(&self.shards, record, 0, self.consequence)).await?;
@@ -80,8 +70,40 @@ impl ReadAudit {
         Ok(())
     }
 
+    /// Writes a record in the background, unless a recent one covers the request.
+    pub(crate) fn record_later(
+        &self,
+        caller: Option<&GrpcCaller>,
+        headers: &HeaderMap,
+        read: AuditedRead,
+    ) {
+        let (record, reading) = read.by(caller, headers);
+        let mut recent = self.recent();
+        if !recent.contains(&reading, Instant::now()) {
+            recent.insert(reading, Instant::now());
+            write_record_later(&self.shards, record, self.consequence);
+        }
+    }
+
     fn recent(&self) -> MutexGuard<'_, RecentReads> {
         self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl AuditedRead {
+    fn by(self, caller: Option<&GrpcCaller>, headers: &HeaderMap) -> (AuditLine, Reading) {
+        let identity = caller.and_then(|caller| caller.identity.as_ref());
+        let record = AuditLine {
+            who: identity.map_or_else(|| "somebody".to_owned(), |it| it.name.clone()),
+            role: identity.map_or_else(|| "none".to_owned(), |it| it.role.to_string()),
+            method: self.method.replace('/', "."),
+            subject: self.subject,
+            outcome: "done".to_owned(),
+            from: client_address(caller, headers),
+            ..AuditLine::default()
+        };
+        let reading = [self.object, record.who.clone(), record.role.clone(), record.from.clone()];
+        (record, reading)
     }
 }
 

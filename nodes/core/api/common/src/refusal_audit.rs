@@ -26,7 +26,8 @@ use tonic::{
 };
 
 use crate::{
-    audit_layer::{client_address, sanitise, unary_message, write_record},
+    audit_layer::unary_message,
+    audit_records::{client_address, sanitise, write_record_later},
     tenant_scope::TENANT_HEADER,
 };
 
@@ -136,14 +137,7 @@ impl RefusalAudit {
             from: client_address(caller, headers),
             ..AuditLine::default()
         };
-        let shards = self.shards.clone();
-        tokio::spawn(async move {
-            let written = write_record(&shards, record, 0, "the refusal was not recorded");
-            if let Err(status) = Box::pin(written).await {
-                let (method, why) = (attempt.method(), status.message());
-                tracing::error!(method, why, "cannot write a refused request to the audit log");
-            }
-        });
+        write_record_later(&self.shards, record, "the refusal was not recorded");
     }
 }
 

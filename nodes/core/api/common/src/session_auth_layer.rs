@@ -63,6 +63,7 @@ impl SessionAuthenticator for SessionAuthLayer {
             self.0
                 .count_api_request(&user, now_ms)
                 .inspect_err(|_| resource_limits::reached(ResourceLimit::ApiTokenRequests))?;
+            self.0.note_activity(&user, 0, now_ms);
         }
         let tenant = HeaderValue::from_str(user.tenant.display_name()).map_err(|_| {
             Status::internal(

@@ -9,6 +9,7 @@
 use std::{mem, sync::Arc, time::Duration};
 
 use api_types::TenantName;
+use auth::{AuthConfigSnapshot, SecretSlot};
 use cluster_version::Feature;
 use config::{
     ConfigChangePlan, ConfigKey, DocumentStore, PrunableDocuments, SecretReference,
@@ -17,11 +18,12 @@ use config::{
 use futures::future::BoxFuture;
 use node::{
     config_distributor,
-    directory::{ConfigHistory, Directory, ProvisionedChanges, key_to_proto},
+    directory::{ConfigHistory, DestinationsBySecret, Directory, ProvisionedChanges, key_to_proto},
     idempotent_attempt,
 };
 use node_api::{
-    audit_layer::{AuditOutcome, ChangedTenants, sanitise},
+    audit_layer::{AuditOutcome, ChangedTenants},
+    audit_records::sanitise,
     cluster_querier::LEADER_TIMEOUT,
     feature_gates::{VersionedFeature, require_feature},
 };
@@ -35,7 +37,8 @@ use tonic::{Response, Status, transport::Channel};
 use crate::{
     config_edit_permissions::ConfigEditPermissions, config_manager::ConfigManager,
     config_precondition::ConfigPrecondition, config_validation_limiter::ConfigChangeTurn,
-    emergency_warnings::emergency_warnings,
+    emergency_warnings::emergency_warnings, secret_destinations::new_destinations,
+    user_changes::UserChecks,
 };
 
 /// Maximum number of documents named in an audit record.
@@ -73,6 +76,8 @@ pub struct ConfigChangeOptions {
     /// Whether an identity provider makes the change. It then adds no version to the configuration
     /// history, and the reply does not wait for the tenant's shard. It requires cluster version 15.
     pub is_provisioning: bool,
+    /// Whether the deleted users that the change creates are known to be the same people.
+    pub restores_users: bool,
 }
 
 /// The configuration against which a change is planned.
@@ -81,6 +86,9 @@ pub struct CurrentConfig {
     pub cluster_version: u32,
     /// The documents of all tenants.
     pub documents: Arc<DocumentStore>,
+    /// The users' credentials and the deleted users. It is unset before the bootstrap.
+    pub users: Option<AuthConfigSnapshot>,
+    former_destinations: DestinationsBySecret,
     pub(crate) prune_marks: PrunableDocuments,
     version: u64,
     pub(crate) versions: ConfigHistory,
@@ -98,6 +106,8 @@ impl CurrentConfig {
         Self {
             cluster_version: directory.cluster_version(),
             documents: Arc::clone(directory.document_store()),
+            users: directory.auth_snapshot(),
+            former_destinations: directory.former_secret_destinations().clone(),
             prune_marks: directory.prune_marks().clone(),
             version: directory.version(),
             versions: directory.config_history().clone(),
@@ -122,6 +132,27 @@ impl CurrentConfig {
         let mut keys = plan.upserts.iter().filter_map(config::key).chain(plan.removals.clone());
         let has_conflict = keys.any(|key| self.provisioned.has_changed(&key, base));
         if has_conflict { Err(conflict()) } else { Ok(plan) }
+    }
+
+    /// Refuses a plan that hands a secret or a deleted user's name to somebody else.
+    fn check_access(
+        &self,
+        editor: &ConfigEditPermissions,
+        restores_users: bool,
+        mut plan: ConfigChangePlan,
+    ) -> ConfigPlanResult {
+        let new = new_destinations(&self.documents, &self.former_destinations, &plan.upserts);
+        if !new.is_empty() && !editor.is_admin() {
+            let allowed = "a secret with another name, or a change made by an admin";
+            return Err(new
+                .into_iter()
+                .map(|it| DocumentError { allowed: allowed.to_owned(), ..it })
+                .collect());
+        }
+        plan.warnings.extend(new);
+
+        let Some(users) = &self.users else { return Ok(plan) };
+        UserChecks { users, person: editor.person.as_deref(), restores_users }.check(plan)
     }
 
     /// Returns the last version before a time, or 0 if none is stored.
@@ -268,11 +299,12 @@ impl ConfigManager {
         if uses.is_empty() {
             return Vec::new();
         }
+        let keys = self.encryption.keys.clone();
         let missing = move |directory: &Directory| {
             let warning = |used: &SecretReference| {
-                used.warning_for(
-                    directory.secret(TenantName::new(&used.tenant), &used.name).value.as_deref(),
-                )
+                let value = directory.secret(TenantName::new(&used.tenant), &used.name).value;
+                let slot = SecretSlot::Secret { tenant: &used.tenant, name: &used.name };
+                used.warning_for(value.and_then(|it| keys.decrypt(slot, &it).ok()).as_deref())
             };
             uses.iter().filter_map(warning).collect()
         };
@@ -300,8 +332,10 @@ impl ConfigManager {
         if let Some(precondition) = &options.precondition {
             precondition.check(&current.documents)?;
         }
+
         let editor = options.editor.clone();
         let base = options.base;
+        let restores_users = options.restores_users;
         let plan = move || {
             let version = current.version;
             let planned = current.plan_from(base, plan);
@@ -310,6 +344,7 @@ impl ConfigManager {
                 crate::config_scopes::authorize_change(scopes, &current.documents, plan)?;
             }
             let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
+            let planned = planned.and_then(|it| current.check_access(&editor, restores_users, it));
             let complete = |mut plan: ConfigChangePlan| {
                 plan.etag = config::etag_after(&current.documents, &plan);
                 plan.shortened_retention = ShortenedRetention::by_plan(&current.documents, &plan);

@@ -3,13 +3,13 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use api_types::TenantName;
+use api_types::{TenantName, token_scopes::Scope};
 use auth::AuthenticatedUser;
 use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore, retention_settings};
 use mtls::{AccessRole, GrpcCaller};
 use node::{directory, grpc_metadata::ROLE_HEADER, rbac};
 use proto::v1::{
-    Agent, Document, DocumentError, Provider, ScimAccess, TranscriptionPolicy, UserRole, document,
+    Agent, Centre, Document, DocumentError, ScimAccess, TranscriptionPolicy, UserRole, document,
 };
 use tonic::{Request, metadata::MetadataValue};
 
@@ -21,6 +21,8 @@ pub struct ConfigEditPermissions {
     is_operator: bool,
     /// The scopes of the API token, which `config_scopes` checks.
     pub(crate) token_scopes: Vec<String>,
+    /// The logged-in user, unless a token or a certificate makes the change.
+    pub(crate) person: Option<Arc<AuthenticatedUser>>,
 }
 
 impl ConfigEditPermissions {
@@ -44,7 +46,17 @@ impl ConfigEditPermissions {
                 .metadata_mut()
                 .insert(ROLE_HEADER, MetadataValue::from_static(AccessRole::Operator.as_str()));
         }
-        Self { author, is_operator, token_scopes: rbac::scopes_of(request).to_vec() }
+        let person = request.extensions().get::<Arc<AuthenticatedUser>>();
+        let person = person.filter(|user| !user.is_api_token()).cloned();
+        Self { author, is_operator, token_scopes: rbac::scopes_of(request).to_vec(), person }
+    }
+
+    /// Returns whether the client has all permissions of an admin.
+    pub(crate) fn is_admin(&self) -> bool {
+        let is_admin = |person: &Arc<AuthenticatedUser>| person.role == AccessRole::Admin;
+        !self.is_operator
+            && self.token_scopes.is_empty()
+            && self.person.as_ref().is_none_or(is_admin)
     }
 
     /// Returns the permissions of a tenant's SCIM client. The `scim` crate limits what it changes.
@@ -99,62 +111,19 @@ impl ConfigEditPermissions {
             let message = "you cannot change the documents of another tenant".to_owned();
             return Some(("tenant", message, TenantName::new(own).display_name().to_owned()));
         }
-        // Users with the operator role may not change the SSO provider, because that would let them
-        // log in as any user.
-        if self.is_operator && before.and_then(sso_provider) != after.and_then(sso_provider) {
-            let message =
-                "only an admin may change SSO settings, because they control who can log in"
-                    .to_owned();
-            return Some(("sso", message, "a change made by an admin".to_owned()));
+        if !self.is_operator {
+            return None;
         }
-        if let Some(field) = changed_scim_setting(before, after).filter(|_| self.is_operator) {
-            let message = "only an admin may change what an identity provider controls, because its \
-                           groups grant roles";
-            return Some((field, message.to_owned(), "a change made by an admin".to_owned()));
-        }
-        if self.is_operator && public_url(before) != public_url(after) {
-            let message =
-                "only an admin may change the public URL, because password reset links lead to it";
-            return Some((
-                "public_url",
-                message.to_owned(),
-                "a change made by an admin".to_owned(),
-            ));
-        }
-        if self.is_operator && embed_origins(before) != embed_origins(after) {
-            let message = "only an admin may change which origins embed the phone, because they \
-                           can act as agents";
-            let allowed = "a change made by an admin".to_owned();
-            return Some(("embed_origins", message.to_owned(), allowed));
-        }
-        let mut settings = retention_settings(before).into_iter().zip(retention_settings(after));
-        if self.is_operator
-            && let Some(((field, _), _)) = settings.rfind(|(old, new)| old != new)
-        {
-            let deleted = if field == "history_retention_days" { "history" } else { "recordings" };
-            let message = format!(
-                "only an admin may change the retention period, because it deletes {deleted}"
-            );
+        if let Some((field, what)) = changed_admin_setting(before, after) {
+            let message = format!("only an admin may change {what}");
             return Some((field, message, "a change made by an admin".to_owned()));
         }
-        if self.is_operator && transcription(before) != transcription(after) {
-            let message = "only an admin may change which audio is transcribed, because the \
-                           speech-to-text engine receives it";
-            let allowed = "a change made by an admin".to_owned();
-            return Some(("transcription", message.to_owned(), allowed));
-        }
-        let mut kept = kept_numbers(before).into_iter().zip(kept_numbers(after));
-        if let Some(((field, _), _)) = kept.find(|(old, new)| self.is_operator && old != new) {
-            let message = "only an admin may change which numbers stay in transcripts";
-            return Some((field, message.to_owned(), "a change made by an admin".to_owned()));
-        }
+
         let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
             access.as_ref().is_some_and(|access| directory::is_privileged(access.0))
         };
-        let escalates = self.is_operator
-            && before != after
-            && (is_privileged(&before) || is_privileged(&after));
+        let escalates = before != after && (is_privileged(&before) || is_privileged(&after));
         escalates.then(|| {
             let (field, what) = match before.zip(after) {
                 Some((old, new)) if old.6 != new.6 => ("deactivated", "deactivate or reactivate"),
@@ -210,46 +179,89 @@ fn changed_scim_setting(
     old.or(new).filter(|_| old != new).map(|(field, _)| field)
 }
 
-fn public_url(document: Option<&Document>) -> &str {
-    match document.and_then(|document| document.kind.as_ref()) {
-        Some(document::Kind::Centre(centre)) => &centre.public_url,
-        _ => "",
-    }
-}
-
-fn embed_origins(document: Option<&Document>) -> &[String] {
-    match document.and_then(|document| document.kind.as_ref()) {
-        Some(document::Kind::Centre(centre)) => &centre.embed_origins,
-        _ => &[],
-    }
-}
-
-fn sso_provider(document: &Document) -> Option<&Provider> {
-    if let Some(document::Kind::Centre(centre)) = &document.kind {
-        centre.log_in.as_ref()
-    } else {
-        None
-    }
-}
-
-/// Returns the names and values of the settings that keep numbers in transcripts.
-fn kept_numbers(document: Option<&Document>) -> [(&'static str, bool); 2] {
-    let (phone, order) = match document.and_then(|document| document.kind.as_ref()) {
-        Some(document::Kind::Centre(centre)) => {
-            (centre.transcripts_keep_phone_numbers, centre.transcripts_keep_order_numbers)
-        }
-        _ => (false, false),
+/// Returns a changed field that only an admin may change, with its description and the reason.
+fn changed_admin_setting(
+    before: Option<&Document>,
+    after: Option<&Document>,
+) -> Option<(&'static str, &'static str)> {
+    let unset = Centre::default();
+    let [old, new] =
+        [before, after].map(|document| match document.and_then(|it| it.kind.as_ref()) {
+            Some(document::Kind::Centre(centre)) => &**centre,
+            _ => &unset,
+        });
+    let transcription = |centre: &Centre| match centre.transcription() {
+        TranscriptionPolicy::Unspecified => TranscriptionPolicy::All,
+        policy => policy,
     };
-    [("transcripts_keep_phone_numbers", phone), ("transcripts_keep_order_numbers", order)]
-}
-
-/// Returns the transcription policy that applies with this document, or without it.
-fn transcription(document: Option<&Document>) -> TranscriptionPolicy {
-    let policy = match document.and_then(|document| document.kind.as_ref()) {
-        Some(document::Kind::Centre(centre)) => centre.transcription(),
-        _ => TranscriptionPolicy::Unspecified,
+    let scim = changed_scim_setting(before, after);
+    let mut periods = retention_settings(before).into_iter().zip(retention_settings(after));
+    let period = periods.rfind(|(old, new)| old != new).map(|((field, _), _)| field);
+    let gets_audit_log = |document: Option<&Document>| {
+        let is_audit = |event: &String| Scope::of_event(event) == Some(Scope::Audit);
+        matches!(document.and_then(|it| it.kind.as_ref()), Some(document::Kind::Webhook(it)) if it.events.iter().any(is_audit))
     };
-    if policy == TranscriptionPolicy::Unspecified { TranscriptionPolicy::All } else { policy }
+
+    let numbers = "which numbers stay in transcripts";
+    let settings = [
+        ("sso", old.log_in != new.log_in, "SSO settings, because they control who can log in"),
+        (
+            "login_policy",
+            old.login_policy != new.login_policy,
+            "the login policy, because it controls who can log in",
+        ),
+        (
+            scim.unwrap_or_default(),
+            scim.is_some(),
+            "what an identity provider controls, because its groups grant roles",
+        ),
+        (
+            "public_url",
+            old.public_url != new.public_url,
+            "the public URL, because password reset links lead to it",
+        ),
+        (
+            "embed_origins",
+            old.embed_origins != new.embed_origins,
+            "which origins embed the phone, because they can act as agents",
+        ),
+        (
+            "history_retention_days",
+            period == Some("history_retention_days"),
+            "the retention period, because it deletes history",
+        ),
+        (
+            period.unwrap_or_default(),
+            period.is_some(),
+            "the retention period, because it deletes recordings",
+        ),
+        (
+            "audit_retention_days",
+            old.audit_retention_days != new.audit_retention_days,
+            "the retention period, because it deletes audit records",
+        ),
+        (
+            "events",
+            gets_audit_log(before) || gets_audit_log(after),
+            "a webhook that receives the audit log",
+        ),
+        (
+            "transcription",
+            transcription(old) != transcription(new),
+            "which audio is transcribed, because the speech-to-text engine receives it",
+        ),
+        (
+            "transcripts_keep_phone_numbers",
+            old.transcripts_keep_phone_numbers != new.transcripts_keep_phone_numbers,
+            numbers,
+        ),
+        (
+            "transcripts_keep_order_numbers",
+            old.transcripts_keep_order_numbers != new.transcripts_keep_order_numbers,
+            numbers,
+        ),
+    ];
+    settings.into_iter().find_map(|(field, is_changed, what)| is_changed.then_some((field, what)))
 }
 
 #[cfg(test)]
@@ -316,7 +328,7 @@ mod tests {
     #[test]
     fn operator_cannot_change_sso_settings() {
         let centre = |issuer: &str, zone: &str| {
-            let log_in = Some(Provider { issuer: issuer.into(), ..Provider::default() })
+            let log_in = Some(proto::v1::Provider { issuer: issuer.into(), ..Default::default() })
                 .filter(|_| !issuer.is_empty());
             let centre =
                 Centre { name: "main".into(), zone: zone.into(), log_in, ..Centre::default() };
@@ -438,7 +450,7 @@ mod tests {
         let editor = |tenant: &str, is_operator| ConfigEditPermissions {
             author: ConfigSubmitter::Tenant(tenant.into()),
             is_operator,
-            token_scopes: Vec::new(),
+            ..ConfigEditPermissions::default()
         };
         let tenant = Tenant { name: "acme".into(), ..Tenant::default() };
         let tenant =
@@ -462,7 +474,7 @@ mod tests {
         let of = |tenant: &str| ConfigEditPermissions {
             author: ConfigSubmitter::Tenant(tenant.into()),
             is_operator: false,
-            token_scopes: Vec::new(),
+            ..ConfigEditPermissions::default()
         };
         let foreign = agent("anna", UserRole::Unspecified, 1, "acme");
         let own_agent = agent("ben", UserRole::Unspecified, 1, "");

@@ -106,6 +106,7 @@ impl ConfigManager {
                 editor,
                 note,
                 feature: Some(HISTORY_FEATURE),
+                restores_users: true,
                 ..ConfigChangeOptions::default()
             };
             let plan = move |current: &CurrentConfig| {

@@ -1,6 +1,8 @@
 //! Holds what a configuration change needs. `config_change` has the steps that all changes share.
 
-use node::{audio_store::AudioStore, task_dispatcher::TaskDispatcher};
+use node::{
+    audio_store::AudioStore, secret_encryption::SecretEncryption, task_dispatcher::TaskDispatcher,
+};
 use node_api::cluster_querier::ClusterQuerier;
 
 use crate::config_validation_limiter::ConfigValidationLimiter;
@@ -15,15 +17,22 @@ pub struct ConfigManager {
     pub(crate) validation: ConfigValidationLimiter,
     /// Tells which capabilities the workers have.
     pub dispatcher: TaskDispatcher,
+    /// Encrypts and decrypts secrets.
+    pub encryption: SecretEncryption,
 }
 
 impl ConfigManager {
-    pub(crate) fn new(audio_store: AudioStore, dispatcher: TaskDispatcher) -> Self {
+    pub(crate) fn new(
+        audio_store: AudioStore,
+        dispatcher: TaskDispatcher,
+        encryption: SecretEncryption,
+    ) -> Self {
         Self {
             querier: ClusterQuerier { shards: audio_store.shards.clone() },
             audio_store,
             validation: ConfigValidationLimiter::default(),
             dispatcher,
+            encryption,
         }
     }
 }

@@ -161,6 +161,8 @@ fn changed_login_setting(before: Option<&Kind>, after: Option<&Kind>) -> Option<
     });
     let settings = [
         ("sso", old.log_in != new.log_in),
+        ("login_policy", old.login_policy != new.login_policy),
+        ("audit_retention_days", old.audit_retention_days != new.audit_retention_days),
         ("public_url", old.public_url != new.public_url),
         ("embed_origins", old.embed_origins != new.embed_origins),
         ("scim_access", old.scim_access != new.scim_access),

@@ -14,7 +14,7 @@ use node::{
     shard_router::{ELECTION_WAIT, ShardRouter},
 };
 use node_api::{
-    audit_layer::sanitise,
+    audit_records::sanitise,
     feature_gates::{VersionedFeature, require_cluster_feature},
     grpc_errors::not_found_status,
     tenant_scope::TenantScope,

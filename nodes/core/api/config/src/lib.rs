@@ -22,8 +22,10 @@ mod prompt_voice_warnings;
 mod queue_deletion;
 mod recording_readiness;
 mod retention_warnings;
+mod secret_destinations;
 mod secrets_service;
 mod staffing_service;
+mod user_changes;
 
 use node::NodeContext;
 use proto::v1::{
@@ -48,9 +50,9 @@ pub fn add_services(
     context: &NodeContext,
     tasks: &mut JoinSet<()>,
 ) -> ConfigManager {
-    let NodeContext { shards, audio_store, dispatcher, .. } = context;
+    let NodeContext { shards, audio_store, dispatcher, encryption, .. } = context;
 
-    let manager = ConfigManager::new(audio_store.clone(), dispatcher.clone());
+    let manager = ConfigManager::new(audio_store.clone(), dispatcher.clone(), encryption.clone());
     tasks.spawn(manager.clone().delete_emptied_queues());
     routes.add_service(AlertsServer::new(AlertsService(manager.clone())));
     routes.add_service(DocumentChangesServer::new(DocumentChangesService(manager.clone())));
@@ -60,7 +62,8 @@ pub fn add_services(
     tasks.spawn(staffing.clone().end_expired_assignments());
     routes.add_service(StaffingServer::new(staffing));
 
-    routes.add_service(SecretsServer::new(SecretsService { shards: shards.clone() }));
+    let secrets = SecretsService { shards: shards.clone(), encryption: encryption.clone() };
+    routes.add_service(SecretsServer::new(secrets));
     routes.add_service(FlowsServer::new(FlowsService::new(shards.clone(), dispatcher.clone())));
     manager
 }

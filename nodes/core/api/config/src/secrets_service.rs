@@ -3,11 +3,13 @@
 
 use std::time::Duration;
 
+use auth::SecretSlot;
 use cluster_version::Feature;
 use node::{
-    directory::Directory,
+    directory::{DestinationsBySecret, Directory, add_destinations},
     grpc_metadata::forwarded_not_leader_status,
     rbac::requester_name,
+    secret_encryption::SecretEncryption,
     shard_router::{ELECTION_WAIT, ShardRouter},
 };
 use node_api::{
@@ -16,9 +18,9 @@ use node_api::{
     tenant_scope::TenantScope,
 };
 use proto::v1::{
-    ListSecretsRequest, RemoveSecretRequest, SecretInfo, SecretList, SecretRemoved, SecretSet,
-    SetSecret, SetSecretRequest, directory_entry::Kind, secrets_client::SecretsClient,
-    secrets_server,
+    ListSecretsKeysRequest, ListSecretsRequest, RemoveSecretRequest, SecretInfo, SecretList,
+    SecretRemoved, SecretSet, SecretsKeyList, SetSecret, SetSecretRequest, directory_entry::Kind,
+    secrets_client::SecretsClient, secrets_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -29,6 +31,7 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(crate) struct SecretsService {
     pub(crate) shards: ShardRouter,
+    pub(crate) encryption: SecretEncryption,
 }
 
 #[async_macros::grpc_service]
@@ -38,7 +41,9 @@ impl secrets_server::Secrets for SecretsService {
         let tenant = TenantScope::tenant_of(&request)?.wire_name().to_owned();
         let SetSecretRequest { name, value, .. } = request.into_inner();
         let value =
-            Some(value.ok_or_else(|| Status::invalid_argument("the secret's value is missing"))?);
+            value.ok_or_else(|| Status::invalid_argument("the secret's value is missing"))?;
+        let slot = SecretSlot::Secret { tenant: &tenant, name: &name };
+        let value = Some(self.encryption.protect(slot, value.text).await?);
         self.change(SetSecret { name, value, by, tenant }).await?;
         Ok(Response::new(SecretSet {}))
     }
@@ -52,6 +57,13 @@ impl secrets_server::Secrets for SecretsService {
         let name = request.into_inner().name;
         self.change(SetSecret { name, value: None, by, tenant }).await?;
         Ok(Response::new(SecretRemoved {}))
+    }
+
+    async fn list_keys(
+        &self,
+        _: Request<ListSecretsKeysRequest>,
+    ) -> Result<Response<SecretsKeyList>, Status> {
+        Ok(Response::new(SecretsKeyList { key_ids: self.encryption.keys.ids() }))
     }
 
     async fn list(
@@ -87,12 +99,21 @@ impl SecretsService {
 }
 
 fn list_secrets(directory: &Directory, scope: &TenantScope) -> SecretList {
+    let mut destinations = DestinationsBySecret::new();
+    config::documents_with_secrets(directory.document_store())
+        .for_each(|document| add_destinations(&mut destinations, document));
     let info = directory.secrets(scope.tenant()).map(|row| SecretInfo {
         name: row.name.clone(),
         at_ms: row.at_ms,
         by: row.by.clone(),
         tenant: row.tenant.clone(),
         inherited: row.inherited,
+        key_id: row.value.as_ref().map(|value| value.key_id.clone()).unwrap_or_default(),
+        destinations: destinations
+            .remove(&(row.tenant.clone(), row.name.clone()))
+            .into_iter()
+            .flatten()
+            .collect(),
     });
     SecretList { secrets: info.collect() }
 }

@@ -18,7 +18,8 @@ use node::{
 };
 use node_api::{
     access_control::TenantAccessLevel,
-    audit_layer::{AuditOutcome, sanitise},
+    audit_layer::AuditOutcome,
+    audit_records::sanitise,
     feature_gates::{VersionedFeature, require_cluster_feature},
     grpc_errors::not_loaded_status,
     page_tokens,

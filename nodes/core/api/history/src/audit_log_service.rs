@@ -7,17 +7,19 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::{
     TenantName,
+    audit_subject::split_subject,
     worker_tasks::{WorkerTask as _, history},
 };
 use cluster_version::Feature;
 use node::{directory::Directory, shard_router::ShardRouter};
 use node_api::{
-    access_control::TenantAccessLevel, audit_layer::split_subject, cluster_querier::LEADER_TIMEOUT,
+    access_control::TenantAccessLevel, cluster_querier::LEADER_TIMEOUT,
     grpc_errors::not_loaded_status, page_tokens, tenant_scope::TenantScope,
 };
 use proto::v1::{
     AuditEntry, AuditEntryList, AuditLine, HistoryPagePosition, HistoryQueryTask,
-    ListAuditEntriesRequest, ListAuditRequest, audit_log_server, peer_query_reply::PeerQueryResult,
+    ListAuditEntriesRequest, ListAuditRequest, ListStoredAuditRecordsRequest,
+    StoredAuditRecordList, audit_log_server, peer_query_reply::PeerQueryResult,
     peer_query_request::PeerQuery,
 };
 use tonic::{Request, Response, Status};
@@ -29,6 +31,9 @@ use crate::history_service::{
 
 /// The name by which page tokens identify the list.
 const LIST: &str = "audit log";
+const STORED_LIST: &str = "stored audit records";
+/// With the longest records, a page has about 3 MiB.
+const STORED_PAGE_SIZE: u32 = 500;
 const METHODS_MAX: usize = 32;
 
 /// The implementation of the `AuditLog` gRPC service.
@@ -72,6 +77,40 @@ impl audit_log_server::AuditLog for AuditLogService {
             entry.subject = split_subject(&entry.subject).1.to_owned();
         }
         Ok(Response::new(AuditEntryList { next_page_token: page_tokens::next(LIST, next), ..page }))
+    }
+
+    async fn list_stored_audit_records(
+        &self,
+        request: Request<ListStoredAuditRecordsRequest>,
+    ) -> Result<Response<StoredAuditRecordList>, Status> {
+        let read = |it: &Directory| (it.cluster_version(), it.audit_expired_before_ms());
+        let (cluster_version, expired_before_ms) =
+            self.history.queries.read_local_directory(read).await.ok_or_else(not_loaded_status)?;
+        if !self.history.dispatcher.has_database()
+            || !Feature::AuditReview.is_enabled(cluster_version)
+        {
+            return Ok(Response::new(StoredAuditRecordList::default()));
+        }
+
+        let request = request.into_inner();
+        let task = page_tokens::decode(STORED_LIST, &request.page_token).map(|after| {
+            let tenant = TenantName::DEFAULT.display_name().to_owned();
+            let task = HistoryQueryTask {
+                tenant,
+                page_size: STORED_PAGE_SIZE,
+                after,
+                ..Default::default()
+            };
+            history::StoredAuditRecords(request).with_context(task)
+        });
+        let (page, next) = self.history.run(task).await?;
+        let next_page_token = page_tokens::next(STORED_LIST, next);
+        Ok(Response::new(StoredAuditRecordList {
+            next_page_token,
+            expired_before_ms,
+            is_available: true,
+            ..page
+        }))
     }
 }
 

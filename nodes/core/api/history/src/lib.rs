@@ -65,5 +65,8 @@ pub fn add_services(routes: &mut RoutesBuilder, context: &NodeContext, config: &
     let database = DatabaseService::new(shards.clone(), dispatcher.clone());
     routes.add_service(HistoryDatabaseServer::new(database));
     let webhooks = WebhookTasks::new(config, shards, dispatcher);
-    routes.add_service(WebhooksServer::new(WebhooksService { tasks: webhooks }));
+    routes.add_service(WebhooksServer::new(WebhooksService {
+        tasks: webhooks,
+        encryption: context.encryption.clone(),
+    }));
 }

@@ -12,7 +12,7 @@ use node::{
 };
 use node_api::{
     access_control::TenantAccessLevel,
-    audit_layer::{client_address, write_record},
+    audit_records::{client_address, write_record},
     cluster_querier::ClusterQuerier,
     page_tokens,
     refusal_audit::{Attempt, Cause, RefusalAudit},

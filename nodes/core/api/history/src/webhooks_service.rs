@@ -38,6 +38,7 @@ const PAGE_SIZE_MAX: u32 = 1_000;
 /// The implementation of the `Webhooks` gRPC service.
 pub(crate) struct WebhooksService {
     pub(crate) tasks: WebhookTasks,
+    pub(crate) encryption: node::secret_encryption::SecretEncryption,
 }
 
 #[async_macros::grpc_service]
@@ -94,10 +95,13 @@ impl webhooks_server::Webhooks for WebhooksService {
     ) -> Result<Response<WebhookDeliveryList>, Status> {
         let webhook = self.find(&request, &request.get_ref().name).await?;
         let scopes = rbac::scopes_of(&request).to_vec();
+        let reads_audit_log = rbac::may_read_audit_log(&request);
         let filter = validate_filter(request.into_inner())?;
         let mut list = self.run(&webhook, webhooks::ListDeliveries(filter)).await?;
-        for delivery in list.deliveries.iter_mut().filter(|_| !scopes.is_empty()) {
-            if !Scope::of_event(&delivery.event).is_some_and(|scope| scope.is_granted(&scopes)) {
+        for delivery in &mut list.deliveries {
+            let scope = Scope::of_event(&delivery.event);
+            let has_scope = scopes.is_empty() || scope.is_some_and(|it| it.is_granted(&scopes));
+            if !has_scope || (scope == Some(Scope::Audit) && !reads_audit_log) {
                 delivery.body.clear();
             }
         }
@@ -251,13 +255,18 @@ impl WebhooksService {
     }
 }
 
-/// Requires that an API token may read every event that a webhook sends.
+/// Requires that the client may read every event that a webhook sends.
 fn require_event_scopes<T>(
     request: &Request<T>,
     webhook: &ConfiguredWebhook,
 ) -> Result<(), Status> {
     let events = webhook.document.events.iter();
     let needed: Vec<Scope> = events.filter_map(|event| Scope::of_event(event)).collect();
+    if needed.contains(&Scope::Audit) && !rbac::may_read_audit_log(request) {
+        return Err(Status::permission_denied(
+            "only an admin may act on a webhook that receives the audit log",
+        ));
+    }
     rbac::require_scopes(rbac::scopes_of(request), &needed, "act on the events of this webhook")
 }
 

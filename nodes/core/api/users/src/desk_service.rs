@@ -14,6 +14,7 @@ mod live_state_feed;
 mod live_update_visibility;
 pub(crate) mod login_passwords;
 mod notices_and_wallboards;
+mod password_login;
 mod sso_login;
 mod stream_limits;
 mod tab_streams;
@@ -33,7 +34,9 @@ use std::{
 use api_types::TenantName;
 use auth::{AuthenticatedUser, Authenticator};
 use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
-use node::{monotonic_clock::now_ms, rbac::requester_name, shard_router::ShardRouter};
+use node::{
+    NodeContext, monotonic_clock::now_ms, rbac::requester_name, secret_encryption::SecretEncryption,
+};
 use node_api::{
     access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
     grpc_errors::not_found_status, stream_guard::StreamGuard,
@@ -43,14 +46,11 @@ use proto::{
     codec::WireCodec,
     unary,
     v1::{
-        CreateEmbedSessionRequest, EndSessionRequest, EndSessions, GetSessionRequest, LogInRequest,
-        Session, SessionsEnded, WatchDeskRequest, directory_entry::Kind,
+        CreateEmbedSessionRequest, EndSessionRequest, EndSessions, GetSessionRequest, Session,
+        SessionsEnded, WatchDeskRequest, directory_entry::Kind,
     },
 };
-use tokio::{
-    sync::watch,
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 use tonic::{
     Request, Response, Status,
     body::Body,
@@ -59,6 +59,7 @@ use tonic::{
 };
 use tower::{Service, service_fn};
 
+use crate::login_audit::LoginAudit;
 use browser_update_streams::BrowserUpdateStreams;
 use tab_streams::LiveService;
 use tenant_feeds::TenantFeeds;
@@ -78,18 +79,17 @@ pub(crate) struct DeskService {
     authenticator: Authenticator,
     querier: ClusterQuerier,
     sso: Arc<SsoClient>,
+    audit: LoginAudit,
+    encryption: SecretEncryption,
     streams: BrowserUpdateStreams,
     live: Arc<LiveService>,
 }
 
 impl DeskService {
-    /// Creates the service. `stopping` becomes true when the node stops.
-    pub(crate) fn new(
-        authenticator: Authenticator,
-        shards: ShardRouter,
-        sso: SsoClient,
-        stopping: watch::Receiver<bool>,
-    ) -> Self {
+    pub(crate) fn new(context: &NodeContext, sso: SsoClient, audit: LoginAudit) -> Self {
+        let authenticator = context.authenticator.clone();
+        let shards = context.shards.clone();
+        let stopping = context.records.stopping();
         let feeds = TenantFeeds::new(shards.clone());
         let live = LiveService::new(authenticator.clone(), feeds.clone(), stopping.clone());
         let streams = BrowserUpdateStreams::new(authenticator.clone(), feeds, stopping);
@@ -97,6 +97,8 @@ impl DeskService {
             authenticator,
             querier: ClusterQuerier { shards },
             sso: Arc::new(sso),
+            audit,
+            encryption: context.encryption.clone(),
             streams,
             live: Arc::new(live),
         }
@@ -107,21 +109,13 @@ impl DeskService {
         LiveService::clone(&self.live)
     }
 
-    async fn log_in(self, request: Request<LogInRequest>) -> Result<Response<Session>, Status> {
-        let from = browser_address(&request);
-        let LogInRequest { name, password, tenant } = request.into_inner();
-        let (user, token) =
-            self.authenticator.log_in(name.trim(), &tenant, &password, from, now_ms()).await?;
-        let until_ms = user.session.until_ms;
-        self.session(&user, token, until_ms).map(Response::new)
-    }
-
     async fn get_session(
         self,
         request: Request<GetSessionRequest>,
     ) -> Result<Response<Session>, Status> {
         let user = logged_in(&request)?;
-        let (token, until_ms) = match self.authenticator.renew_session(&user, now_ms())? {
+        let idle_ms = u64::from(request.get_ref().idle_seconds) * 1_000;
+        let (token, until_ms) = match self.authenticator.renew_session(&user, idle_ms, now_ms())? {
             Some((claim, token)) => (token, claim.until_ms),
             None => (String::new(), user.session.until_ms),
         };
@@ -146,6 +140,8 @@ impl DeskService {
         until_ms: u64,
     ) -> Result<Session, Status> {
         let centre = user.tenant_settings();
+        let ends_at_ms = user.session_end_ms();
+        let policy = centre.and_then(|centre| centre.login_policy.as_ref());
         let role =
             if user.is_wallboard() { WALLBOARD_ROLE.to_owned() } else { user.role.to_string() };
         let (queues, text_queues) = agent_call_details::queues_by_channel(user);
@@ -172,6 +168,11 @@ impl DeskService {
             has_sms_provider: user.has_sms_provider(),
             needs_setup: user.needs_setup(),
             at_ms: now_ms(),
+            idle_timeout_minutes: policy
+                .filter(|_| ends_at_ms > 0)
+                .map_or(0, |it| it.idle_timeout_minutes),
+            ends_at_ms,
+            challenge: None,
         })
     }
 

@@ -108,7 +108,8 @@ impl ScimService {
         let store = store
             .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
         let work = tokio::task::spawn_blocking(move || {
-            let (response, _) = respond(&store, tenant.as_ref(), &request, 0, &BTreeSet::new());
+            let (response, _) =
+                respond(&store, tenant.as_ref(), &request, 0, &BTreeSet::new(), false);
             drop(permit);
             response
         });
@@ -163,6 +164,7 @@ impl ScimService {
                 &request,
                 random,
                 &checked.former_agents,
+                Feature::UserIdentities.is_enabled(current.cluster_version),
             );
             if let Some(check) = checked.missing_check(&current.documents, &plan) {
                 drop(sender.send(Err(check)));
@@ -185,6 +187,7 @@ fn respond(
     request: &ScimRequest,
     random: u128,
     former_agents: &BTreeSet<String>,
+    stores_refusals: bool,
 ) -> (ScimResponse, ConfigChangePlan) {
     // A client with a certificate can name any tenant.
     if !tenant.is_default() && store.find("Tenant", "", tenant.display_name()).is_none() {
@@ -198,6 +201,7 @@ fn respond(
             now_ms: now_ms(),
             random,
             former_agents,
+            stores_refusals,
         },
         request,
     )

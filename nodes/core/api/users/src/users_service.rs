@@ -1,8 +1,9 @@
-//! The `Users` gRPC service, which invites, deactivates and reactivates users, and resets forgotten
-//! passwords.
+//! The `Users` gRPC service, which invites, deactivates and reactivates users, resets forgotten
+//! passwords, and manages how users log in.
 
 mod invitations;
 mod link_tokens;
+mod login_settings;
 mod password_resets;
 
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use api_types::TenantName;
 use auth::{AuthenticatedUser, Authenticator};
 use cluster_version::Feature;
-use config::{ConfigKey, DocumentKind, DocumentStore};
+use config::{ConfigChangePlan, ConfigKey, ConfigSubmitter, DocumentKind, DocumentStore};
 use node::{
     rbac::requester_name,
     shard_router::{ELECTION_WAIT, ShardRouter},
@@ -26,9 +27,12 @@ use node_api_config::{
     config_manager::ConfigManager,
 };
 use proto::v1::{
-    ApplyReply, Document, DocumentError, GetPasswordLinkRequest, Invitation, InviteUserRequest,
-    PasswordLinkUser, PasswordResetReply, PasswordResetRequest, ScimAccess, UsePasswordLinkRequest,
-    UserStatusRequest, document::Kind, users_client::UsersClient, users_server,
+    AccessList, Agent, ApplyReply, Document, DocumentError, FormerUser, GetPasswordLinkRequest,
+    Invitation, InviteUserRequest, ListAccessRequest, PasswordLinkUser, PasswordResetReply,
+    PasswordResetRequest, ResetTotpReply, ResetTotpRequest, ScimAccess, SetSsoSecretRequest,
+    SourceFile, SsoSecretSet, SsoTestResult, TestSsoRequest, UnlinkSsoReply, UnlinkSsoRequest,
+    UsePasswordLinkRequest, UserStatusRequest, document::Kind, users_client::UsersClient,
+    users_server,
 };
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status, transport::Channel};
@@ -76,6 +80,43 @@ impl users_server::Users for UsersService {
         request: Request<UserStatusRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
         Box::pin(self.set_status(request, false)).await
+    }
+
+    async fn list_access(
+        &self,
+        request: Request<ListAccessRequest>,
+    ) -> Result<Response<AccessList>, Status> {
+        Box::pin(self.review_access(request)).await.map(Response::new)
+    }
+
+    async fn reset_totp(
+        &self,
+        request: Request<ResetTotpRequest>,
+    ) -> Result<Response<ResetTotpReply>, Status> {
+        Box::pin(self.remove_totp_seed(request)).await?;
+        Ok(Response::new(ResetTotpReply {}))
+    }
+
+    async fn set_sso_secret(
+        &self,
+        request: Request<SetSsoSecretRequest>,
+    ) -> Result<Response<SsoSecretSet>, Status> {
+        Box::pin(self.store_sso_secret(request)).await.map(Response::new)
+    }
+
+    async fn test_sso(
+        &self,
+        request: Request<TestSsoRequest>,
+    ) -> Result<Response<SsoTestResult>, Status> {
+        Box::pin(self.try_provider(TenantScope::tenant_of(&request)?)).await.map(Response::new)
+    }
+
+    async fn unlink_sso(
+        &self,
+        request: Request<UnlinkSsoRequest>,
+    ) -> Result<Response<UnlinkSsoReply>, Status> {
+        Box::pin(self.remove_sso_bindings(request)).await?;
+        Ok(Response::new(UnlinkSsoReply {}))
     }
 
     async fn request_password_reset(
@@ -157,18 +198,33 @@ impl UsersService {
     ) -> Result<ApplyReply, Status> {
         let key =
             DocumentKind::from_name("Agent").map(|kind| ConfigKey::new(kind, "", name.clone()));
+        let deleted = name.clone();
         let plan = move |current: &CurrentConfig| {
             let user = key.and_then(|key| current.documents.get(&key));
-            let user = user.filter(|user| scope.includes(TenantName::new(&user.tenant)));
+            let is_in_scope = |tenant: &str| scope.includes(TenantName::new(tenant));
             let unknown = DocumentError { field: "name".to_owned(), ..DocumentError::default() };
-            let user = user.ok_or_else(|| vec![unknown])?;
-            let mut plan = config::plan_user_status(user, deactivated);
+            let Some(user) = user else {
+                let former =
+                    current.users.iter().flat_map(|it| it.accounts.former_users.named(&deleted));
+                let former = former.filter(|it| !deactivated && is_in_scope(&it.tenant));
+                let last = former.max_by_key(|it| it.deleted_at_ms).ok_or_else(|| vec![unknown])?;
+                return plan_return(current, last);
+            };
+            let user =
+                Some(user).filter(|it| is_in_scope(&it.tenant)).ok_or_else(|| vec![unknown])?;
+            let mut plan = config::plan_user_status(&current.documents, user, deactivated);
             if !deactivated {
                 plan.warnings.extend(reactivation_warning(&current.documents, user));
             }
             Ok(plan)
         };
-        let options = ConfigChangeOptions { by, editor, note, ..ConfigChangeOptions::default() };
+        let options = ConfigChangeOptions {
+            by,
+            editor,
+            note,
+            restores_users: true,
+            ..ConfigChangeOptions::default()
+        };
         let reply = Box::pin(self.config.change_as_leader(options, plan)).await?;
 
         // A client must not have to look into a successful response to learn that nothing happened.
@@ -180,6 +236,24 @@ impl UsersService {
             Some(error) => Err(Status::permission_denied(error.message.clone())),
         }
     }
+}
+
+/// Plans the return of a deleted user, as an agent without settings or credentials.
+fn plan_return(
+    current: &CurrentConfig,
+    former: &FormerUser,
+) -> Result<ConfigChangePlan, Vec<DocumentError>> {
+    let FormerUser { tenant, name, title, email, login_name, .. } = former.clone();
+    let agent = Agent { name, email, login_name, ..Agent::default() };
+    let user = Document { tenant, title, kind: Some(Kind::Agent(agent)), ..Document::default() };
+    let text = config::to_yaml(&[config::restored_user(&current.documents, &user, &user)]);
+    let file = SourceFile { name: "deleted user".to_owned(), text };
+    config::check_as(
+        &ConfigSubmitter::Cluster,
+        &current.documents,
+        current.cluster_version,
+        &[file],
+    )
 }
 
 /// Warns that reactivating a provisioned user overrides the identity provider, which does not send an

@@ -35,6 +35,7 @@ fn snapshot(sip_password: &str, login_hash: &str) -> AuthConfigSnapshot {
         desk_displays: NoticesAndWallboards::default(),
         login_passwords,
         sso: SsoBindings::default(),
+        accounts: Default::default(),
         api_tokens: ApiTokenStore::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),
         cluster_version: cluster_version::LATEST_VERSION,
@@ -53,7 +54,7 @@ async fn login_password_replaces_the_sip_password_and_its_sessions_outlast_it() 
 {
     let auth = authenticator(snapshot("sip", ""));
     auth.log_in("anna", "", "sip", None, NOW).await?;
-    let hash = auth.hash_new_password("correct horse").await?;
+    let hash = auth.hash_new_password(&Document::default(), "correct horse").await?;
     auth.update(snapshot("sip", &hash));
     for (name, password) in [("anna", "sip"), ("anna", ""), ("anna@acme", "correct horse")] {
         let refused = auth.log_in(name, "", password, None, NOW).await.expect_err(password);
@@ -68,7 +69,8 @@ async fn login_password_replaces_the_sip_password_and_its_sessions_outlast_it() 
 #[tokio::test]
 async fn no_password_logs_in_to_a_locked_account() -> Result<(), Status> {
     let auth = authenticator(snapshot("sip", ""));
-    let mut locked = snapshot("sip", &auth.hash_new_password("correct horse").await?);
+    let mut locked =
+        snapshot("sip", &auth.hash_new_password(&Document::default(), "correct horse").await?);
     assert!(locked.login_passwords.lock("anna", NOW));
     auth.update(locked);
     for password in ["sip", "correct horse", "!", ""] {
@@ -85,13 +87,13 @@ async fn only_the_changing_session_gets_a_grace_period() -> Result<(), Status> {
     let (_, other) = auth.log_in("anna", "", "sip", None, NOW).await?;
     let change = auth.prepare_password_change(&user, "sip", "correct horse", None, NOW).await?;
     let fingerprint = password_fingerprint(&change.hash);
-    assert!(auth.log_in_after_password_change("anna", &fingerprint, NOW)?.is_none());
+    assert!(auth.log_in_after_password_change(&user.session, &fingerprint, NOW)?.is_none());
 
     let mut changed = snapshot("sip", &change.hash);
     changed.revoked_sessions.revoke_with_grace("anna", change.session, NOW);
     let mut revoked_sessions = changed.revoked_sessions.clone();
     auth.update(changed);
-    let replacement = auth.log_in_after_password_change("anna", &fingerprint, NOW)?;
+    let replacement = auth.log_in_after_password_change(&user.session, &fingerprint, NOW)?;
     let (_, replacement) = replacement.expect("the node has the new password");
     let valid_at = |now_ms| {
         [&changing, &other, &replacement].map(|token| auth.authenticate(token, now_ms).is_ok())
@@ -160,7 +162,10 @@ async fn concurrent_logins(
 #[tokio::test]
 async fn waiting_logins_use_up_no_limit_and_concurrent_guesses_do() -> Result<(), Status> {
     let auth = authenticator(snapshot("", ""));
-    auth.update(snapshot("", &auth.hash_new_password("correct horse").await?));
+    auth.update(snapshot(
+        "",
+        &auth.hash_new_password(&Document::default(), "correct horse").await?,
+    ));
 
     let correct = concurrent_logins(&auth, "correct horse", [Code::Ok, Code::ResourceExhausted]);
     assert_eq!(correct.await, [40, 0]);
@@ -215,4 +220,18 @@ fn sso_claim_matches_the_login_name_instead_of_the_name() {
     };
     assert_eq!(matched("A.Berg@example.com").as_deref(), Some("anna"));
     assert_eq!(matched("anna@example.com"), None);
+}
+
+impl Authenticator {
+    pub(crate) async fn log_in(
+        &self,
+        username: &str,
+        page_tenant: &str,
+        password: &str,
+        from: Option<IpAddr>,
+        now_ms: u64,
+    ) -> Result<(AuthenticatedUser, String), Status> {
+        let login = self.verify_login(username, page_tenant, password, from, now_ms).await;
+        login.map_err(|failed| failed.status)?.begin_session(now_ms)
+    }
 }

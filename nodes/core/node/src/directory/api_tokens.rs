@@ -40,6 +40,8 @@ impl Directory {
     pub(super) fn revoke_api_token(&mut self, revoke: &RevokeApiToken) -> Result<(), Rejection> {
         self.require_api_tokens()?;
         if self.api_tokens.remove(&revoke.tenant, &revoke.name) {
+            let user = format!("{}{}", auth::API_TOKEN_USER_PREFIX, revoke.name);
+            self.accounts.activity.remove(&revoke.tenant, user);
             self.remove_orphaned_preferences();
             return Ok(());
         }

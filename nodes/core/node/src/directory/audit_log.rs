@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use cluster_version::Feature;
 use mtls::audit_hash::AuditHashInput;
 use proto::v1::{
     Audit, AuditLine, AuditList, AuditRecord, DirectorySnapshot, ListAuditRequest, Rejection,
@@ -9,6 +10,7 @@ use proto::v1::{
 };
 
 use super::{Directory, reject};
+use crate::monotonic_clock::DAY_MS;
 
 /// Maximum number of audit records in the replicated cluster directory. Older ones remain in the
 /// nodes' stores of CDRs and events until they are pruned.
@@ -24,24 +26,45 @@ pub(super) struct AuditLog {
     latest: VecDeque<AuditRecord>,
     /// The total number of records ever written, which is the last record's number.
     written: u64,
+    /// The history database may delete the records from before this time.
+    expired_before_ms: u64,
+    /// The number of the last record from a backup, which is not exported again. It is not replicated.
+    restored: NotCompared,
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+struct NotCompared(u64);
+
+impl PartialEq for NotCompared {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 impl AuditLog {
     pub(super) fn save(&self, snapshot: &mut DirectorySnapshot) {
         snapshot.audit = self.latest.iter().cloned().collect();
         snapshot.audit_next = self.written;
+        snapshot.audit_expired_before_ms = self.expired_before_ms;
     }
 
     pub(super) fn restore(snapshot: &mut DirectorySnapshot) -> Self {
-        Self { latest: std::mem::take(&mut snapshot.audit).into(), written: snapshot.audit_next }
+        Self {
+            latest: std::mem::take(&mut snapshot.audit).into(),
+            written: snapshot.audit_next,
+            expired_before_ms: snapshot.audit_expired_before_ms,
+            restored: NotCompared(0),
+        }
     }
 
     /// Inserts the audit log from a backup before the existing records. The existing records are
     /// renumbered and rehashed to continue the restored hash chain.
     pub(super) fn prepend(&mut self, restored: Self) {
+        let backed_up = restored.written;
         for record in std::mem::replace(self, restored).latest {
             self.write(record.at_ms, record.what.unwrap_or_default());
         }
+        self.restored = NotCompared(backed_up.max(self.restored.0));
     }
 
     fn write(&mut self, at_ms: u64, mut audit: Audit) {
@@ -75,6 +98,31 @@ impl Directory {
         self.audit.latest.iter()
     }
 
+    /// Returns the records that follow the one with this number, without those of a backup.
+    pub fn audit_written_after(&self, number: u64) -> impl Iterator<Item = &AuditRecord> {
+        let count = self.audit.written.saturating_sub(number.max(self.audit.restored.0));
+        let latest = &self.audit.latest;
+        latest.range(latest.len().saturating_sub(count as usize)..)
+    }
+
+    /// Returns the time before which the history database may have deleted audit records.
+    #[must_use]
+    pub const fn audit_expired_before_ms(&self) -> u64 {
+        self.audit.expired_before_ms
+    }
+
+    /// Lets the history database delete older records, and says so in the log itself.
+    pub(super) fn expire_audit(&mut self, before_ms: u64) -> Result<(), Rejection> {
+        self.require(Feature::AuditReview, "audit retention requires cluster version 16")?;
+        if before_ms <= self.audit.expired_before_ms {
+            return Ok(());
+        }
+        self.audit.expired_before_ms = before_ms;
+        let days = self.at_ms.saturating_sub(before_ms) / DAY_MS;
+        let subject = format!("audit records that are older than {days} days: delete");
+        self.audit_own_action("AuditLog.Expire", &subject)
+    }
+
     /// Returns the total number of audit records ever written.
     #[must_use]
     pub const fn audit_count(&self) -> u64 {
@@ -96,6 +144,11 @@ impl Directory {
         // `chain_whole` says whether the hash chain is intact. The caller must set it, because
         // verifying the hashes here would block the Raft actor's thread.
         AuditList { lines: records.into_iter().map(to_audit_line).collect(), chain_whole: false }
+    }
+
+    /// Writes a record whose texts the directory has limited itself.
+    pub(super) fn write_own_audit(&mut self, audit: Audit) {
+        self.audit.write(self.at_ms, audit);
     }
 
     pub(super) fn write_audit(&mut self, audit: Audit) -> Result<(), Rejection> {

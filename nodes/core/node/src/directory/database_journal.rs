@@ -162,7 +162,11 @@ impl Directory {
         Ok(())
     }
 
-    fn audit_own_action(&mut self, method: &str, subject: &str) -> Result<(), Rejection> {
+    pub(super) fn audit_own_action(
+        &mut self,
+        method: &str,
+        subject: &str,
+    ) -> Result<(), Rejection> {
         self.write_audit(Audit {
             who: "cordboard".into(),
             role: "node".into(),

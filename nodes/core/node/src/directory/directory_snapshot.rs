@@ -25,6 +25,7 @@ use super::{
     recording_keys::RecordingKeyStore,
     report_deliveries::ReportDeliveries,
     retention_changes::RetentionChanges,
+    secret_protection::SecretProtection,
     secret_store::SecretStore,
     staged_config_change::DOCUMENTS_PER_SLICE,
     tenant_registry,
@@ -167,6 +168,7 @@ impl Directory {
         writer.idempotency = self.idempotency.clone();
         for section in [
             self.secrets.save(),
+            self.secret_protection.save(),
             self.revoked_sessions.save(),
             self.password_links.save(),
             self.desk_displays.save(),
@@ -177,6 +179,7 @@ impl Directory {
                 database_copy: self.database_copy.clone(),
                 losses: self.losses.clone(),
                 is_rehearsal: self.is_rehearsal,
+                totp_seeds: self.accounts.totp_seeds.save(),
                 ..DirectorySnapshot::default()
             },
         ] {
@@ -199,8 +202,11 @@ impl Directory {
             .screens
             .into_iter()
             .map(|screen| Wallboard { token: token(&screen), ..screen });
-        let links =
-            DirectorySnapshot { screens: screens.collect(), ..DirectorySnapshot::default() };
+        let links = DirectorySnapshot {
+            screens: screens.collect(),
+            totp_seeds: self.accounts.totp_seeds.back_up(),
+            ..DirectorySnapshot::default()
+        };
         links.encode(&mut writer.bytes).expect("encoding into a Vec cannot fail");
         writer
     }
@@ -224,6 +230,8 @@ impl Directory {
             retention_changes: self.retention_changes.save(),
             login_passwords: self.login_passwords.save(),
             sso_bindings: self.sso.save(),
+            former_users: self.accounts.former_users.save(),
+            user_activity: self.accounts.activity.save(),
             api_tokens: self.api_tokens.save(),
             statistics_gaps: self.statistics_gaps.clone(),
             ..DirectorySnapshot::default()
@@ -278,6 +286,8 @@ impl Directory {
             tenants: tenant_registry::TenantRegistry::restore(&mut snapshot),
             audit: audit_log::AuditLog::restore(&mut snapshot),
             secrets: SecretStore::restore(&mut snapshot),
+            secret_protection: SecretProtection::restore(&mut snapshot),
+            accounts: restore_accounts(&mut snapshot),
             revoked_sessions: RevokedSessions::restore(&mut snapshot),
             desk_displays: NoticesAndWallboards::restore(&mut snapshot),
             preferences: PreferenceStore::restore(&mut snapshot),
@@ -322,6 +332,14 @@ impl Directory {
         };
         directory.ensure_main_tenant();
         directory
+    }
+}
+
+pub(super) fn restore_accounts(snapshot: &mut DirectorySnapshot) -> auth::UserAccounts {
+    auth::UserAccounts {
+        former_users: auth::FormerUsers::restore(snapshot),
+        totp_seeds: auth::TotpSeeds::restore(snapshot),
+        activity: auth::LastActivity::restore(snapshot),
     }
 }
 

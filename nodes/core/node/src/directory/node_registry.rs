@@ -83,6 +83,9 @@ impl Directory {
             }
             let previous = std::mem::replace(&mut self.cluster_version, raise.version);
             self.adopt_retention_history(previous);
+            if !Feature::UserIdentities.is_enabled(previous) {
+                self.adopt_former_users();
+            }
             if Feature::ResendOnUpgrade.is_enabled(self.cluster_version) {
                 self.reconfigure_all_tenants();
             } else {

@@ -22,7 +22,11 @@ impl Directory {
         let count = links.wallboards(&screen.tenant).count();
         let is_known = links.wallboards(&screen.tenant).any(|link| link.name == screen.name);
         match (set.end, is_known) {
-            (true, true) => links.remove_wallboard(screen.tenant, screen.name),
+            (true, true) => {
+                let user = format!("{}{}", auth::WALLBOARD_USER_PREFIX, screen.name);
+                self.accounts.activity.remove(&screen.tenant, user);
+                links.remove_wallboard(screen.tenant, screen.name);
+            }
             (true, false) => {
                 return Err(reject(
                     RejectionCode::WrongState,

@@ -84,10 +84,16 @@ impl Directory {
 
         // A reset must not give a password to a user whom an admin has left without one, such as an
         // SSO user.
+        let policy = self.documents.login_policy_of(&tenant);
         let has_password = match self.login_passwords.get(&tenant, &agent) {
             Some(_) => !self.login_passwords.is_locked(&agent),
+            None if policy.is_some_and(|policy| !policy.allow_sip_passwords) => false,
             None => !user.ha1_md5.is_empty() || !user.ha1_sha256.is_empty(),
         };
+        if policy.is_some_and(|policy| !auth::allows_passwords(policy, &agent)) {
+            let why = "the login policy requires single sign-on, so the user needs no password";
+            return Err(reject(RejectionCode::WrongState, why));
+        }
         if is_reset && !has_password {
             return Err(reject(RejectionCode::WrongState, "the user has no password to reset"));
         }

@@ -22,8 +22,8 @@ pub(super) struct SecretStore(BTreeMap<(String, String), SecretRow>);
 /// The result of looking up a secret on behalf of a tenant.
 #[derive(Default)]
 pub struct SecretAccess {
-    /// The secret's value, if one is stored in the cluster.
-    pub value: Option<String>,
+    /// The secret's value, if one is stored in the cluster. It may be encrypted.
+    pub value: Option<SecretValue>,
     /// Whether the tenant may read this secret from a file directly in a node's `--secrets`
     /// directory. This is allowed for the default tenant, and for tenants that used the secret
     /// before secrets became per-tenant.
@@ -46,6 +46,10 @@ impl SecretStore {
 
     pub(super) fn get(&self, tenant_key: &str, name: &str) -> Option<&SecretRow> {
         self.0.get(&(tenant_key.to_owned(), name.to_owned()))
+    }
+
+    pub(super) fn get_mut(&mut self, tenant_key: String, name: String) -> Option<&mut SecretRow> {
+        self.0.get_mut(&(tenant_key, name))
     }
 
     fn insert(&mut self, row: SecretRow) {
@@ -81,7 +85,7 @@ impl Directory {
         let owner = self.secret_owner(tenant_key);
         let row = self.secrets.get(owner, name);
         SecretAccess {
-            value: row.and_then(|row| row.value.as_ref()).map(|value| value.text.clone()),
+            value: row.and_then(|row| row.value.clone()),
             may_use_shared_file: owner.is_empty() || row.is_some_and(|row| row.inherited),
         }
     }
@@ -125,7 +129,9 @@ impl Directory {
 
     /// Stores a secret with the current time, if its value is valid and its tenant has room.
     pub(super) fn store_secret(&mut self, row: SecretRow) -> Result<(), Rejection> {
-        if let Some(why) = row.value.as_ref().and_then(validation_error) {
+        // The node that encrypts a value has checked it.
+        let plain = row.value.as_ref().filter(|value| value.key_id.is_empty());
+        if let Some(why) = plain.and_then(|value| secret_text_error(&value.text)) {
             return Err(reject(RejectionCode::Invalid, &why));
         }
         let is_new = self.secrets.get(&row.tenant, &row.name).is_none();
@@ -137,6 +143,7 @@ impl Directory {
                 ),
             ));
         }
+        row.value.iter().for_each(|value| self.note_stored_value(value));
         self.secrets.insert(SecretRow { at_ms: self.at_ms, ..row });
         Ok(())
     }
@@ -164,7 +171,7 @@ impl Directory {
 }
 
 /// Returns why a secret is invalid. The message never contains the value.
-fn validation_error(SecretValue { text }: &SecretValue) -> Option<String> {
+pub fn secret_text_error(text: &str) -> Option<String> {
     let fits = (1..=SECRET_BYTES_MAX).contains(&text.len());
     let is_plain = text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
     (!fits || !is_plain).then(|| {
@@ -189,7 +196,7 @@ mod tests {
         name: &str,
         value: Option<&str>,
     ) -> Result<(), Rejection> {
-        let value = value.map(|text| SecretValue { text: text.into() });
+        let value = value.map(|text| SecretValue { text: text.into(), ..SecretValue::default() });
         let set = SetSecret { name: name.into(), value, by: "anna".into(), tenant: tenant.into() };
         directory.apply(DirectoryEntry { at_ms: 7, id: None, kind: Some(Kind::SetSecret(set)) })
     }
@@ -201,7 +208,7 @@ mod tests {
         set(&mut directory, "crm", Some("Bearer hush"))
             .expect("an existing secret can be overwritten");
         assert_eq!(
-            directory.secret(TenantName::DEFAULT, "crm").value.as_deref(),
+            directory.secret(TenantName::DEFAULT, "crm").value.map(|it| it.text).as_deref(),
             Some("Bearer hush")
         );
         assert_eq!(
@@ -251,6 +258,7 @@ mod tests {
     fn access(directory: &Directory, tenant: &str, name: &str) -> (Option<String>, bool) {
         let SecretAccess { value, may_use_shared_file } =
             directory.secret(TenantName::new(tenant), name);
+        let value = value.map(|it| it.text);
         (value, may_use_shared_file)
     }
 

@@ -12,7 +12,7 @@ use super::{Directory, reject};
 
 impl Directory {
     /// Returns the data that authentication needs, or `None` before bootstrap.
-    pub(crate) fn auth_snapshot(&self) -> Option<AuthConfigSnapshot> {
+    pub fn auth_snapshot(&self) -> Option<AuthConfigSnapshot> {
         Some(AuthConfigSnapshot {
             keys: TokenSigningKeys::derive(&self.identity()?.secret),
             documents: Arc::clone(&self.documents),
@@ -20,6 +20,7 @@ impl Directory {
             desk_displays: self.desk_displays.clone(),
             login_passwords: self.login_passwords.clone(),
             sso: self.sso.clone(),
+            accounts: self.accounts.clone(),
             api_tokens: self.api_tokens.clone(),
             cluster_version: self.cluster_version,
             tenants: self

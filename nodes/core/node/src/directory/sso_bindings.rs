@@ -17,6 +17,10 @@ impl Directory {
         let why = "single sign-on bindings need cluster version 14: run `cordctl upgrade finish`";
         self.require(Feature::SsoBindings, why)?;
         let SsoBinding { tenant, agent, subject, .. } = &binding;
+        if agent.is_empty() && Feature::UserIdentities.is_enabled(self.cluster_version) {
+            self.sso.remove_tenant(tenant);
+            return Ok(());
+        }
         if self.documents.find("Agent", tenant, agent).is_none() {
             return Err(reject(RejectionCode::UnknownAgent, "there is no such agent"));
         }

@@ -12,7 +12,9 @@ use super::{
     config_history::{ReplacedDocuments, key_from_proto},
     gateway_config_view::{GatewayConfigPart, changed_part, view_part},
     password_links::ChangedAccount,
+    secret_protection::{DestinationsBySecret, add_destinations},
     tenant_registry::tenant_row_name,
+    user_accounts::UserChange,
 };
 
 /// Number of configuration documents that are processed in one batch, which takes a few
@@ -43,6 +45,9 @@ pub(super) struct ConfigChangeResult {
     pub(super) removed: Vec<DocumentKey>,
     /// The users whose password links the change invalidates.
     pub(super) changed_accounts: Vec<ChangedAccount>,
+    pub(super) changed_users: Vec<UserChange>,
+    /// Where the previous versions of the documents sent their secrets.
+    pub(super) replaced_destinations: DestinationsBySecret,
     /// The number of documents that are written or removed.
     pub(super) count: usize,
     /// The configuration documents that are managed by `cordctl apply --prune`.
@@ -82,6 +87,8 @@ impl StagedConfigChange {
             changed_tenants: BTreeSet::new(),
             removed: removals.clone(),
             changed_accounts: Vec::new(),
+            changed_users: Vec::new(),
+            replaced_destinations: DestinationsBySecret::new(),
             count: removals.len() + upserts.len(),
             prune_marks: directory.prune_marks.clone(),
             history_entry: ConfigVersion { by, note, ..ConfigVersion::default() },
@@ -129,6 +136,8 @@ impl ConfigChangeResult {
         self.prune_marks.unmark(&key);
         if let Some(removed) = self.documents.remove(&key) {
             self.changed_accounts.extend(ChangedAccount::between(&removed, None));
+            self.changed_users.extend(UserChange::between(Some(&removed), None));
+            add_destinations(&mut self.replaced_destinations, &removed);
             if !config::is_mobile_change(Some(&*removed), None) {
                 self.save_previous(key, Some(&removed));
             }
@@ -142,6 +151,8 @@ impl ConfigChangeResult {
         self.parts.extend(changed_part(before.as_deref(), &document));
         let account = before.as_deref().and_then(|it| ChangedAccount::between(it, Some(&document)));
         self.changed_accounts.extend(account);
+        self.changed_users.extend(UserChange::between(before.as_ref(), Some(&document)));
+        before.iter().for_each(|before| add_destinations(&mut self.replaced_destinations, before));
         // Temporary assignments and agents' mobiles change often, and would push real versions out
         // of the history.
         let is_temporary =

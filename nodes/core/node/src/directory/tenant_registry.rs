@@ -364,12 +364,22 @@ impl Directory {
         if Feature::Preferences.is_enabled(self.cluster_version) {
             self.preferences = super::user_preferences::PreferenceStore::restore(&mut saved);
         }
+        let has_identities = Feature::UserIdentities.is_enabled(self.cluster_version);
+        if has_identities {
+            self.accounts = super::directory_snapshot::restore_accounts(&mut saved);
+        }
         self.restore_tts_results(std::mem::take(&mut saved.sounds));
         self.retention_changes = super::retention_changes::RetentionChanges::restore(&mut saved);
 
         // The retention history, the cache and the report deliveries derive from the documents.
         self.documents = Arc::new(saved.documents.into_iter().collect());
         self.adopt_retention_history(saved.rules);
+        if has_identities {
+            self.end_provisioned_passwords();
+        }
+        if !Feature::UserIdentities.is_enabled(saved.rules) {
+            self.adopt_former_users();
+        }
         self.recent_configs = ConfigVersionCache::starting_at(self.version, &self.documents);
         self.sync_report_deliveries();
 

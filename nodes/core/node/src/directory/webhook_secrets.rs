@@ -22,16 +22,13 @@ impl Directory {
         let row = SecretRow { tenant, by, ..SecretRow::default() };
 
         match secret {
-            Some(Secret::SigningKey(key)) => self.set_signing_keys(key_name, key.text, row),
+            Some(Secret::SigningKey(key)) => self.set_signing_keys(key_name, key, row),
             Some(Secret::AdditionalSigningKey(key)) => {
-                let stored = self.stored_secret(&row.tenant, &key_name).value;
-                let stored = stored.filter(|keys| config::signing_keys(keys).is_ok());
-                let stored = stored.unwrap_or_default();
-                let current = stored.split_whitespace().find(|other| *other != key.text);
-                let keys: Vec<&str> = [key.text.as_str()].into_iter().chain(current).collect();
-                self.set_signing_keys(key_name, keys.join(" "), row)
+                let stored = self.stored_secret(&row.tenant, &key_name).value.unwrap_or_default();
+                let text = config::with_signing_key(&stored.text, &key.text);
+                self.set_signing_keys(key_name, SecretValue { text, ..SecretValue::default() }, row)
             }
-            Some(Secret::Authorization(value)) if !value.text.is_empty() => {
+            Some(Secret::Authorization(value)) if value != SecretValue::default() => {
                 let name = authorization_name(&webhook);
                 self.store_secret(SecretRow { name, value: Some(value), origin, ..row })
             }
@@ -59,7 +56,7 @@ impl Directory {
     fn set_signing_keys(
         &mut self,
         name: String,
-        keys: String,
+        keys: SecretValue,
         row: SecretRow,
     ) -> Result<(), Rejection> {
         let own = (row.tenant.as_str(), name.as_str());
@@ -70,11 +67,12 @@ impl Directory {
             );
             return Err(reject(RejectionCode::WrongState, &why));
         }
-        self.store_secret(SecretRow { name, value: Some(SecretValue { text: keys }), ..row })
+        self.store_secret(SecretRow { name, value: Some(keys), ..row })
     }
 }
 
-fn authorization_name(webhook: &str) -> String {
+/// Returns the name of the secret that holds a webhook's `Authorization` header.
+pub fn authorization_name(webhook: &str) -> String {
     format!("webhook:{webhook}:authorization")
 }
 
@@ -102,7 +100,7 @@ mod tests {
     }
 
     fn set(directory: &mut Directory, kind: fn(SecretValue) -> Secret, text: &str) -> bool {
-        let secret = Some(kind(SecretValue { text: text.into() }));
+        let secret = Some(kind(SecretValue { text: text.into(), ..SecretValue::default() }));
         let set = SetWebhookSecret { webhook: "crm".into(), secret, ..SetWebhookSecret::default() };
         let kind = Some(Kind::SetWebhookSecret(set));
         directory.apply(DirectoryEntry { at_ms: 9, id: None, kind }).is_ok()
@@ -117,13 +115,16 @@ mod tests {
         for (key, expected) in [(&a, a.clone()), (&b, format!("{b} {a}")), (&c, format!("{c} {b}"))]
         {
             assert!(set(&mut directory, Secret::AdditionalSigningKey, key));
-            assert_eq!(directory.secret(TenantName::DEFAULT, "key").value, Some(expected));
+            assert_eq!(
+                directory.secret(TenantName::DEFAULT, "key").value.map(|it| it.text),
+                Some(expected)
+            );
         }
         assert!(set(&mut directory, Secret::SigningKey, &c));
 
         directory.apply(put(directory.version(), vec![webhook("other")])).expect("it is created");
         assert!(!set(&mut directory, Secret::SigningKey, &a));
-        assert_eq!(directory.secret(TenantName::DEFAULT, "key").value, Some(c));
+        assert_eq!(directory.secret(TenantName::DEFAULT, "key").value.map(|it| it.text), Some(c));
     }
 
     #[test]

@@ -24,6 +24,7 @@ pub struct HistoryMetrics {
     suspended_tenants: Gauge,
     quarantined_recordings: Gauge,
     losses: Gauge,
+    scim_refusals: Gauge,
     journal_reach: Gauge,
     journal_forecast: Gauge,
     directory_size: Gauge,
@@ -117,6 +118,12 @@ impl HistoryMetrics {
             self.losses.clone(),
         );
         registry.register(
+            "scim_refused_users",
+            "Number of users whom an identity provider was not allowed to change. `cordctl agent \
+             access` lists them",
+            self.scim_refusals.clone(),
+        );
+        registry.register(
             "journal_reach_seconds",
             "How far back the journal of the history database is complete for every tenant. At most \
              36 days",
@@ -137,6 +144,11 @@ impl HistoryMetrics {
     /// Reports the number of losses that no admin has acknowledged.
     pub fn set_losses(&self, count: usize) {
         self.losses.set(super::gauge_value(count as u64));
+    }
+
+    /// Reports the number of users with a refused SCIM request about which no admin has decided.
+    pub fn set_scim_refusals(&self, count: usize) {
+        self.scim_refusals.set(super::gauge_value(count as u64));
     }
 
     /// Reports the journal's reach. `None` means that it is empty, so it lacks nothing.

@@ -106,6 +106,7 @@ pub(super) fn spawn(
     ));
     tasks.spawn(distributor.run());
     tasks.spawn(mover.run());
+    tasks.spawn_on(context.encryption.clone().run(), &context.io_runtime);
     tasks.spawn(config.trust.clone().watch());
     tasks.spawn(follow_directory_time(shards.clone(), records.clone()));
 

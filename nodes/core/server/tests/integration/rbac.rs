@@ -479,15 +479,20 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ("Confirm or repair the cluster's time", &["Cluster/ConfirmClock", "Cluster/RepairClock"]),
     ("Log in to the [embedded phone]", &["Desk/CreateEmbedSession"]),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
-    ("Reset a user's password", &["Desk/SetPassword"]),
+    ("Reset a user's password", &["Desk/SetPassword", "Users/ResetTotp"]),
     (
         "[Invite, deactivate and reactivate]",
         &["Users/InviteUser", "Users/DeactivateUser", "Users/ReactivateUser"],
     ),
     ("Provision users by [SCIM]", &["Scim/ReadScim", "Scim/WriteScim"]),
-    ("Reset a user's SSO binding", &["Desk/ResetSso"]),
+    ("Reset a user's SSO binding", &["Desk/ResetSso", "Users/UnlinkSso"]),
+    ("Store the SSO client secret", &["Users/SetSsoSecret", "Users/TestSso"]),
+    ("[Review who has access]", &["Users/ListAccess"]),
     ("Erase a person's data", &["Erasure/Forget"]),
-    ("Read the [audit log]", &["AuditTrail/List", "AuditLog/ListAuditEntries"]),
+    (
+        "Read the [audit log]",
+        &["AuditTrail/List", "AuditLog/ListAuditEntries", "AuditLog/ListStoredAuditRecords"],
+    ),
 ];
 
 #[test]

@@ -49,7 +49,7 @@ impl ExportEnvironment for ClusterEnvironment {
         };
 
         if !task.records.is_empty() {
-            let tenants = task.records.iter().map(|record| TenantName::new(&record.tenant));
+            let tenants = task.records.iter().filter_map(api_types::audit_subject::tenant_of);
             let tenants: BTreeSet<_> = tenants.map(TenantName::into_owned).collect();
             let found = self.export.shards.queries().read_local_directory(move |directory| {
                 subscriptions(directory, tenants.iter().map(TenantName::as_ref))

@@ -47,8 +47,13 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
     // A new revision starts a round, so deletions follow as soon as an admin confirms skipped time.
     // Like a round, this counts a jump that is not in the log yet.
     let jump_bit = u64::from(directory.skipped_ms(now_us() / 1_000) > 0) << 63;
-    for (tenant, days) in history_retention_days(directory) {
-        add(Kind::HistoryRetention, Some(tenant), u64::from(days) ^ jump_bit);
+    let mut periods: std::collections::BTreeMap<_, u64> =
+        history_retention_days(directory).map(|(tenant, days)| (tenant, days.into())).collect();
+    if let Some(days) = audit_retention_days(directory) {
+        *periods.entry(TenantName::DEFAULT).or_default() |= u64::from(days) << 32;
+    }
+    for (tenant, days) in periods {
+        add(Kind::HistoryRetention, Some(tenant), days ^ jump_bit);
     }
     // A loss starts a round of retention, which finds the audio whose records are missing.
     let latest_loss_ms = directory.losses().map(|loss| loss.from_ms).max().unwrap_or(0);
@@ -105,6 +110,16 @@ pub(super) fn history_retention_days(
         }
         _ => None,
     })
+}
+
+/// Returns the retention period of the audit log, which the default tenant's job applies.
+pub(super) fn audit_retention_days(directory: &Directory) -> Option<u32> {
+    match &directory.document_store().centre_of("")?.kind {
+        Some(document::Kind::Centre(centre)) => {
+            Some(centre.audit_retention_days).filter(|days| *days > 0)
+        }
+        _ => None,
+    }
 }
 
 fn hash(messages: &[impl Message]) -> u64 {

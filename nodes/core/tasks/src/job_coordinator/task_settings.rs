@@ -7,12 +7,13 @@ use api_types::TenantName;
 use node::{
     directory::Directory,
     monotonic_clock::{DAY_MS, now_us},
+    shard_router::ELECTION_WAIT,
     task_dispatcher::WorkerTaskError,
 };
 use proto::v1::{
     ConversationTask, ExpireHistoryTask, MessageCleanup, RecordingExpiry, RecordingFormat,
     RecordingTask, ScheduledJob, ScheduledJobKind, Task, WebhookCleanup, WebhookTask,
-    conversation_task, document, recording_task, task::Kind, webhook_task,
+    conversation_task, directory_entry, document, recording_task, task::Kind, webhook_task,
 };
 
 use super::{JobCoordinator, job_list};
@@ -30,7 +31,7 @@ impl JobCoordinator {
     ) -> Result<Option<Task>, WorkerTaskError> {
         let kind = match task.kind {
             Some(Kind::ExpireHistory(_)) => {
-                self.read(job, history_expiry).await.map(Kind::ExpireHistory)
+                self.history_expiry(job).await?.map(Kind::ExpireHistory)
             }
             Some(Kind::Conversations(_)) => {
                 let task = self.read(job, |directory, _| Some(message_cleanup(directory))).await;
@@ -73,6 +74,24 @@ impl JobCoordinator {
         self.shards.queries().read_directory_as_leader(move |it| read(it, &job)).await.ok()?
     }
 
+    /// The directory learns of the audit log's limit first, so that a verification accepts the gap.
+    async fn history_expiry(
+        &self,
+        job: &ScheduledJob,
+    ) -> Result<Option<ExpireHistoryTask>, WorkerTaskError> {
+        let read = |it: &Directory, job: &_| {
+            Some((history_expiry(it, job)?, it.audit_expired_before_ms()))
+        };
+        let Some((task, known_ms)) = self.read(job, read).await else { return Ok(None) };
+        if task.audit_before_ms > known_ms {
+            let entry = directory_entry::Kind::ExpireAuditBeforeMs(task.audit_before_ms);
+            if !matches!(self.shards.propose(entry, ELECTION_WAIT).await, Ok(Ok(()))) {
+                return Err(WorkerTaskError::Temporary("the directory has no leader".into()));
+            }
+        }
+        Ok(Some(task))
+    }
+
     async fn webhook_task(
         &self,
         job: &ScheduledJob,
@@ -97,9 +116,13 @@ impl JobCoordinator {
 
 fn history_expiry(directory: &Directory, job: &ScheduledJob) -> Option<ExpireHistoryTask> {
     let tenant = job_list::tenant_of(job)?;
-    let (_, days) = job_list::history_retention_days(directory).find(|it| it.0 == tenant)?;
-    Some(ExpireHistoryTask {
-        before_ms_by_tenant: [(job.tenant.clone(), days_ago_ms(directory, days))].into(),
+    let days = job_list::history_retention_days(directory).find(|it| it.0 == tenant);
+    let limit = days.map(|(_, days)| (job.tenant.clone(), days_ago_ms(directory, days)));
+    let audit_days = job_list::audit_retention_days(directory).filter(|_| tenant.is_default());
+    let audit_ms = audit_days.map(|days| days_ago_ms(directory, days) / DAY_MS * DAY_MS);
+    (limit.is_some() || audit_ms.is_some()).then(|| ExpireHistoryTask {
+        before_ms_by_tenant: limit.into_iter().collect(),
+        audit_before_ms: audit_ms.unwrap_or(0),
     })
 }
 

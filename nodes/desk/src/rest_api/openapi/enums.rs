@@ -147,7 +147,12 @@ const STRING_ENUMS: &[(Source, &str)] = &[
     ),
     (Comment("DocumentAction"), "DocumentChange.action VersionChange.action"),
     (Comment("TokenRole"), "TokenInfo.role CreateTokenRequest.role"),
-    (Code("TokenScope", token_scopes::names), "TokenInfo.scopes CreateTokenRequest.scopes"),
+    (
+        Code("TokenScope", token_scopes::names),
+        "TokenInfo.scopes CreateTokenRequest.scopes AccessEntry.scopes",
+    ),
+    (Comment("AccessRole"), "AccessEntry.role"),
+    (Comment("LoginMethod"), "AccessEntry.login_methods"),
     (
         Code("WebhookEventType", || WebhookEventType::ALL.map(WebhookEventType::name).into()),
         "WebhookStatus.events WebhookDelivery.event",

@@ -225,6 +225,20 @@ const ALERT: Payload = Payload {
     ],
 };
 
+const AUDIT: Payload = Payload {
+    name: "AuditEventData",
+    properties: &[
+        ("number", "AuditEntry.number"),
+        ("user?", "AuditEntry.user"),
+        ("role?", "AuditEntry.role"),
+        ("method", "AuditEntry.method"),
+        ("subject?", "AuditEntry.subject"),
+        ("outcome?", "AuditEntry.outcome"),
+        ("request_number?", "Audit.of"),
+        ("client_address?", "AuditEntry.client_address"),
+    ],
+};
+
 /// The event that `POST /webhooks/{name}/test` sends, and that no webhook subscribes to.
 const TEST_EVENT: (&str, (&str, Payload)) =
     ("webhook.test", ("An admin tested the webhook. The call is made up.", CALL));
@@ -286,6 +300,7 @@ const fn definition(event_type: WebhookEventType) -> (&'static str, Payload) {
         ),
         Type::AlertEscalated => ("A warning became critical.", ALERT),
         Type::AlertResolved => ("The value of an alert returned to normal.", ALERT),
+        Type::AuditRecorded => ("A record was written to the tenant's audit log.", AUDIT),
     }
 }
 

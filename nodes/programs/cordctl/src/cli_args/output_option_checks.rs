@@ -55,7 +55,7 @@ impl Args {
             }
             (CliCommand::Transcript(_) | CliCommand::List(_), _) => CommandOutputKind::List,
             (CliCommand::Contact(_), "report" | "performance")
-            | (CliCommand::Agent(_), "activity") => CommandOutputKind::List,
+            | (CliCommand::Agent(_), "activity" | "access") => CommandOutputKind::List,
             (CliCommand::Get(get), _) if get.name.is_none() => CommandOutputKind::List,
             (CliCommand::Audit(audit), _) if !audit.verify => CommandOutputKind::List,
             (_, "list") | (CliCommand::Explain(_) | CliCommand::Stats(_), _) => {

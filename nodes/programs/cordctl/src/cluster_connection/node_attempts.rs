@@ -2,7 +2,7 @@
 
 use std::{mem, time::Duration};
 
-use proto::rest_metadata::{ERROR_CODE, OUTCOME_UNKNOWN, REQUEST_IN_PROGRESS};
+use proto::rest_metadata::{ERROR_CODE, EXPORT, OUTCOME_UNKNOWN, REQUEST_IN_PROGRESS};
 use tokio::time::Instant;
 use tonic::{
     Code, Request, Status,
@@ -76,6 +76,9 @@ impl<'a> NodeAttempts<'a> {
         let mut request = Request::new(());
         if let Some(tenant) = &self.cluster.tenant {
             request.metadata_mut().insert(TENANT_METADATA_KEY, tenant.clone());
+        }
+        if self.cluster.is_export {
+            request.metadata_mut().insert(EXPORT, AsciiMetadataValue::from_static("1"));
         }
         if let Some(key) = &self.retry_key {
             request.metadata_mut().insert(RETRY_KEY_METADATA_KEY, key.clone());

@@ -6,11 +6,13 @@ use api_types::{TenantName, call_statistics::AGENT_STATES};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use proto::v1::{
     AgentChange, AgentInfo, ChangeAgentRequest, Command, GetAgentRequest, ListAgentsRequest,
-    ResetSsoRequest, SetAgentDisposition, SetDisposition, TakeNext, admin_client::AdminClient,
-    command::Kind, desk_client::DeskClient,
+    SetAgentDisposition, SetDisposition, TakeNext, admin_client::AdminClient, command::Kind,
 };
 
-use super::{agent_activity, agent_assignments, agent_self_service, login_password, user_accounts};
+use super::{
+    agent_activity, agent_assignments, agent_self_service, login_password, user_access,
+    user_accounts,
+};
 use crate::{
     call_statistics::times_by_state,
     cli_error::CliError,
@@ -70,15 +72,13 @@ pub(crate) enum AgentCommand {
     #[command(flatten)]
     /// Subcommands for script answers and forwarding.
     SelfService(agent_self_service::SelfServiceCommand),
-    /// Unlink an agent's single sign-on (SSO) account and log the agent out of the web application.
-    ResetSso {
-        /// Agent name.
-        name: String,
-    },
     SetPassword(login_password::SetPasswordArgs),
     #[command(flatten)]
     /// Subcommands for user accounts.
     Account(user_accounts::AccountCommand),
+    #[command(flatten)]
+    /// Subcommands that review and repair access.
+    Access(user_access::AccessCommand),
     #[command(flatten)]
     /// Subcommands that change an agent's state.
     Change(AgentAction),
@@ -171,7 +171,9 @@ cordctl agent assignments --queue support
 cordctl agent assign anna --add-queue sales --remove-queue support --for 30m
 cordctl agent assign anna --set-skill english=5
 cordctl agent end-assignment anna --queue sales
+cordctl agent access -o csv > access-review.csv
 cordctl agent reset-sso anna
+cordctl agent reset-totp anna
 cordctl agent set-password anna
 cordctl agent set-password anna --clear
 cordctl agent invite anna boris
@@ -205,16 +207,7 @@ pub(crate) async fn run(
         AgentCommand::SelfService(args) => agent_self_service::run(args, cluster, output).await,
         AgentCommand::SetPassword(args) => login_password::run(args, cluster, output).await,
         AgentCommand::Account(args) => user_accounts::run(args, cluster, output).await,
-        AgentCommand::ResetSso { name } => {
-            let request = ResetSsoRequest { name: name.clone() };
-            cluster.send("agent reset-sso", request, DeskClient::reset_sso).await?;
-            let done = BTreeMap::from([("name", name.as_str()), ("done", "reset")]);
-            output.show(&done, |page| {
-                page.line(format!(
-                    "single sign-on (SSO) was reset for {name}; the next SSO account to log in as {name} will be linked"
-                ))
-            })
-        }
+        AgentCommand::Access(args) => user_access::run(args, cluster, output).await,
         AgentCommand::Change(action) => {
             let (verb, request) = action.into_request();
             let what = format!("agent {verb} {}", request.name);

@@ -144,7 +144,12 @@ pub(crate) async fn run(
             let view = inspect(&local_backup.path)?;
             let mut cluster = cluster()?;
             restore(&local_backup.path, rehearsal, &mut cluster).await?;
+
             super::token_command::warn_of_restored(&mut cluster).await;
+            eprintln!(
+                "warning: users and their rights are as they were in the backup. Compare `cordctl \
+                 agent access` with who has left since."
+            );
             if rehearsal {
                 eprintln!(
                     "This cluster is now a rehearsal. Give its workers and gateways copies of the \

@@ -128,11 +128,10 @@ async fn fetch(cluster: &mut ClusterConnection) -> Result<Vec<CheckResult>, CliE
     Err(CliError::Unreachable { what: WHAT.to_owned(), tried, answered: true })
 }
 
-/// With mTLS, a node denies a method that it does not know, and allows it to no role.
 fn is_unknown_method(status: &Status) -> bool {
     status.code() == Code::Unimplemented
         || (status.code() == Code::PermissionDenied
-            && status.message().ends_with("(allowed roles: none)"))
+            && status.message().ends_with(crate::cli_error::UNKNOWN_WITH_MTLS))
 }
 
 /// Reports a dependency whose latest uses have failed, or a mailbox that is not in use. The checks do

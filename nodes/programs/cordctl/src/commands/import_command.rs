@@ -46,6 +46,10 @@ pub(crate) struct ImportArgs {
     /// roles supervisor, auditor and admin.
     #[arg(long)]
     roles: bool,
+    /// For agents, let a row without a login or a known e-mail address update the user who has the
+    /// same full name. Use it only if no new employee can have the name of an existing one.
+    #[arg(long)]
+    match_names: bool,
     /// For agents, read the Email column, which is otherwise ignored. The address receives
     /// invitations and password reset links.
     #[arg(long)]
@@ -153,16 +157,21 @@ async fn create_drafts(
     file: ImportFile,
     cluster: &mut ClusterConnection,
 ) -> Result<ImportDrafts, CliError> {
-    let mut documents = Vec::new();
+    let (mut documents, mut deleted_agents) = (Vec::new(), Vec::new());
     for kind in [args.listed.document_kind()].iter().chain(args.listed.related_kinds()) {
         let request = GetDocumentsRequest { kind: (*kind).to_owned(), name: String::new() };
-        documents
-            .extend(cluster.send("import", request, AdminClient::get_documents).await?.documents);
+        let list = cluster.send("import", request, AdminClient::get_documents).await?;
+        documents.extend(list.documents);
+        if *kind == args.listed.document_kind() {
+            deleted_agents = list.deleted_agents;
+        }
     }
     let file_stem = args.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let existing = ExistingDocuments::new(args.listed, documents, cluster.tenant())
         .with_names(args.name.clone(), file_stem)
+        .with_deleted_agents(deleted_agents)
         .with_options(UserImportOptions {
+            matches_names: args.match_names,
             reads_roles: args.roles,
             reads_emails: args.emails,
             creates_missing: args.create_missing,

@@ -37,6 +37,10 @@ pub(crate) enum SecretCommand {
     ///
     /// - `inherited`: True if the tenant kept this secret in the upgrade to cluster version 14,
     ///   before which all tenants shared their secrets.
+    ///
+    /// - `key_id`: The fingerprint of the key that encrypts the secret, or `null` if none does.
+    ///
+    /// - `destinations`: What the documents use the secret for, and where they send it.
     List,
     /// Create or replace a secret, reading its value from stdin or a file.
     ///
@@ -66,7 +70,7 @@ cordctl secret list
 cordctl secret remove crm
 ";
 
-impl_to_json! { SecretInfo => name, at_ms, by: Nullable, tenant: Tenant, inherited }
+impl_to_json! { SecretInfo => name, at_ms, by: Nullable, tenant: Tenant, inherited, key_id: Nullable, destinations }
 
 /// Confirmation that a secret was set or removed.
 #[derive(Serialize)]
@@ -86,7 +90,8 @@ pub(crate) async fn run(
             return output.list(cluster.tenant_scope(), listed);
         }
         SecretCommand::Set { name, from_file } => {
-            let value = Some(SecretValue { text: read_value(from_file.as_deref())? });
+            let value =
+                Some(SecretValue { text: read_value(from_file.as_deref())?, ..Default::default() });
             let request = SetSecretRequest { name: name.clone(), value, by: current_user() };
             cluster.send("secret set", request, SecretsClient::set).await?;
             SecretChangeView { name, done: "set" }
@@ -148,6 +153,8 @@ impl TableRow for SecretInfo {
         TableColumn::text("NAME", |it| it.name.clone()),
         TableColumn::timestamp("SET", |it| Some(it.at_ms)),
         TableColumn::text("BY", |it| it.by.clone()),
+        TableColumn::<Self>::text("KEY", |it| it.key_id.clone()).wide(),
+        TableColumn::<Self>::text("DESTINATIONS", |it| it.destinations.join(", ")).wide(),
     ];
 
     fn tenant(&self) -> &str {

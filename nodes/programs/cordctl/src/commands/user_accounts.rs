@@ -50,9 +50,10 @@ pub(crate) enum AccountCommand {
     /// The user's sessions and SIP registrations end, and they can no longer log in or take calls. A
     /// call in progress continues. JSON output is the same as for `cordctl apply`.
     Deactivate(UserStatusArgs),
-    /// Reactivate a deactivated user, who can then log in with their previous password.
+    /// Reactivate a deactivated user, or bring a deleted one back with their history.
     ///
-    /// JSON output is the same as for `cordctl apply`.
+    /// Without a login policy, a deactivated user can then log in with their previous password. All
+    /// others need an invitation. JSON output is the same as for `cordctl apply`.
     Reactivate(UserStatusArgs),
 }
 

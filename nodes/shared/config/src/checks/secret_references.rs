@@ -35,15 +35,77 @@ impl SecretReference {
     }
 }
 
+/// Returns the documents of the kinds that can refer to secrets.
+pub fn documents_with_secrets(store: &DocumentStore) -> impl Iterator<Item = &Document> {
+    let kinds = ["Flow", "Centre", "Webhook", "SmsProvider", "Inbox"].into_iter();
+    kinds.filter_map(DocumentKind::from_name).flat_map(|kind| store.of_kind(kind)).map(|it| &**it)
+}
+
 /// Returns the tenant and name of every secret that stored documents use.
 pub fn secrets_in_use(store: &DocumentStore) -> impl Iterator<Item = (&str, &str)> {
-    let documents = ["Flow", "Centre", "Webhook", "SmsProvider", "Inbox"]
-        .into_iter()
-        .filter_map(DocumentKind::from_name)
-        .flat_map(|kind| store.of_kind(kind));
-    documents.flat_map(|document| {
+    documents_with_secrets(store).flat_map(|document| {
         secret_fields(document).into_iter().map(|(_, name)| (document.tenant.as_str(), name))
     })
+}
+
+/// One use of a secret, and where it sends the secret.
+pub struct SecretDestination<'a> {
+    /// The path of the field that names the secret.
+    pub field: String,
+    /// The secret's name.
+    pub secret: &'a str,
+    /// The purpose, followed by a space and the receiving server if the secret leaves the cluster.
+    pub destination: String,
+}
+
+/// Returns where a document sends each of its secrets.
+#[must_use]
+pub fn secret_destinations(document: &Document) -> Vec<SecretDestination<'_>> {
+    let describe = |(field, secret): (String, _)| {
+        let (purpose, server) = destination_of(document, &field);
+        let destination = format!("{purpose} {}", server_of(server.unwrap_or_default()));
+        SecretDestination { field, secret, destination: destination.trim_end().to_owned() }
+    };
+    secret_fields(document).into_iter().map(describe).collect()
+}
+
+/// Returns the purpose of the secret in a field, and the URL or host that receives it.
+fn destination_of<'a>(document: &'a Document, field: &str) -> (&'static str, Option<&'a str>) {
+    let (purpose, server) = match &document.kind {
+        Some(document::Kind::Flow(flow)) => {
+            let index = field.split(['[', ']']).nth(1).and_then(|it| it.parse::<usize>().ok());
+            let lookup = match index.and_then(|index| flow.steps.get(index)?.kind.as_ref()) {
+                Some(flow_step::Kind::LookUp(lookup)) => lookup,
+                _ => return ("lookup", None),
+            };
+            let is_oauth = field.split('.').nth(1) == Some("oauth");
+            let oauth = lookup.oauth.as_ref().filter(|_| is_oauth);
+            ("lookup", Some(oauth.map_or(&lookup.url, |oauth| &oauth.token_url)))
+        }
+        Some(document::Kind::Centre(centre)) => {
+            ("sso", centre.log_in.as_ref().map(|it| &it.issuer))
+        }
+        Some(document::Kind::SmsProvider(provider)) => match field {
+            "smpp.secret" => ("sms", provider.smpp.as_ref().map(|it| &it.host)),
+            "http.callback.secret" => ("sms", None),
+            _ => ("sms", provider.http.as_ref().map(|it| &it.url)),
+        },
+        Some(document::Kind::Inbox(inbox)) => match (field, inbox.email.as_ref()) {
+            ("chat.identity_secret", _) | (_, None) => ("chat", None),
+            ("email.imap.secret", Some(email)) => ("mail", email.imap.as_ref().map(|it| &it.host)),
+            ("email.smtp.secret", Some(email)) => ("mail", email.smtp.as_ref().map(|it| &it.host)),
+            (_, Some(email)) => ("mail", email.oauth.as_ref().map(|it| &it.token_url)),
+        },
+        _ => ("webhook", None),
+    };
+    (purpose, server.map(String::as_str))
+}
+
+/// Returns the origin of a URL, or a host name as it is.
+fn server_of(address: &str) -> String {
+    let origin =
+        url::Url::parse(address).ok().map(|url| url.origin()).filter(url::Origin::is_tuple);
+    origin.map_or_else(|| address.to_ascii_lowercase(), |origin| origin.ascii_serialization())
 }
 
 pub(crate) fn find_uses(incoming: &[ParsedDocument]) -> Vec<SecretReference> {

@@ -76,6 +76,7 @@ pub(crate) fn parse_centre(
     fields.field_group(2, &mut centre, diagnostics);
     centre.codes = parse_star_codes(&centre.results, fields, diagnostics);
     centre.log_in = parse_sso(fields, diagnostics);
+    centre.login_policy = super::login_policy::parse_login_policy(&centre, fields, diagnostics);
     centre.recording = recording_settings::parse_defaults(fields, diagnostics);
     centre.alerts = parse_alerts(fields, true, diagnostics);
     centre.interrupted_by = super::channel_settings::parse_interruptions(fields, diagnostics);

@@ -53,6 +53,14 @@ pub fn webhook_origin(webhook: &Webhook) -> String {
     Url::parse(&webhook.url).map(|url| url.origin().ascii_serialization()).unwrap_or_default()
 }
 
+/// Returns the secret in which a new signing key is first, and the one that was first is kept.
+#[must_use]
+pub fn with_signing_key(stored: &str, key: &str) -> String {
+    let keys = stored.split_whitespace().filter(|_| signing_keys(stored).is_ok());
+    let kept = keys.filter(|other| *other != key).take(1);
+    [key].into_iter().chain(kept).collect::<Vec<_>>().join(" ")
+}
+
 /// Returns the signing key that consists of these random bytes.
 #[must_use]
 pub fn format_signing_key(bytes: &[u8]) -> String {
@@ -149,6 +157,7 @@ pub(crate) fn unsupported_event(
     webhook.events.iter().enumerate().find_map(|(at, event)| {
         let feature = match event.split_once('.')?.0 {
             "alert" => Feature::Alerts,
+            "audit" => Feature::AuditReview,
             "conversation" => Feature::Conversations,
             _ => return None,
         };

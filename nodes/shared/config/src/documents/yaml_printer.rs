@@ -153,6 +153,7 @@ fn print_centre(centre: &Centre) -> YamlMappingBuilder {
         .field_group(2, centre)
         .alerts(centre.alerts.as_ref())
         .settings("interrupted_by", centre.interrupted_by.as_ref())
+        .settings("login_policy", centre.login_policy.as_ref())
         .map("codes", centre.codes.iter().map(|code| (code.code.clone(), print_star_code(code))));
     match &centre.log_in {
         Some(provider) => mapping.with("sso", sso::print_sso(provider)),

@@ -226,6 +226,9 @@ impl<'a> ReferenceCollector<'a> {
         self.prompt("recording_announcement".to_owned(), &centre.recording_announcement);
         self.target("transfer_failed", centre.transfer_failed.as_ref(), false);
         self.required("site".to_owned(), "Site", &centre.site);
+        if let Some(policy) = &centre.login_policy {
+            self.list("login_policy.emergency_accounts", "Agent", &policy.emergency_accounts);
+        }
 
         // The argument of these star codes is a schedule.
         let of_schedule =

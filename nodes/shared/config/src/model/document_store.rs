@@ -261,6 +261,22 @@ impl DocumentStore {
         centres.map(|(_, document)| document).next()
     }
 
+    /// Returns a tenant's login policy, if it has one.
+    #[must_use]
+    pub fn login_policy_of(&self, tenant: &str) -> Option<&api_types::v1::LoginPolicy> {
+        match &self.centre_of(tenant)?.kind {
+            Some(document::Kind::Centre(centre)) => centre.login_policy.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a tenant's login policy names this user as an emergency account.
+    #[must_use]
+    pub fn is_emergency_account(&self, tenant: &str, agent: &str) -> bool {
+        let policy = self.login_policy_of(tenant);
+        policy.is_some_and(|policy| policy.emergency_accounts.iter().any(|name| name == agent))
+    }
+
     /// Returns the language in a tenant's general settings, or an empty string if it is unset.
     #[must_use]
     pub fn language_of(&self, tenant: &str) -> String {

@@ -27,6 +27,8 @@ pub enum ScimKey {
     UnlinkedGroupTitle,
     /// The title or the name of a team.
     TeamTitle,
+    /// What SCIM was last refused for a user, such as `deactivate`.
+    RefusedAction,
 }
 
 impl ScimKey {
@@ -36,6 +38,7 @@ impl ScimKey {
             Self::UserId
             | Self::UserExternalId
             | Self::MemberOf
+            | Self::RefusedAction
             | Self::GroupId
             | Self::GroupExternalId => value.to_owned(),
             Self::UserName | Self::GroupName | Self::UnlinkedUserEmail => fold_login_name(value),
@@ -65,6 +68,7 @@ pub(super) fn indexed_values(document: &Document) -> Vec<(ScimKey, String)> {
                 (ScimKey::UserId, &record.id),
                 (ScimKey::UserName, &record.unique_name),
                 (ScimKey::UserExternalId, &record.external_id),
+                (ScimKey::RefusedAction, &record.refused_action),
             ];
             values.extend(record.groups.iter().map(|group| (ScimKey::MemberOf, group)));
             values

@@ -64,6 +64,11 @@ pub(crate) fn is_same_role(one: UserRole, other: UserRole) -> bool {
     power(one) == power(other)
 }
 
+/// Returns whether the first role comes later in the order in which groups' roles prevail.
+pub(crate) fn is_more_powerful(one: UserRole, other: UserRole) -> bool {
+    power(one) > power(other)
+}
+
 fn power(role: UserRole) -> usize {
     ROLES_BY_POWER.iter().position(|known| *known == role).unwrap_or_default()
 }

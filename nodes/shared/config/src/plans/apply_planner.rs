@@ -28,6 +28,8 @@ pub(crate) fn plan(
     author: &ConfigSubmitter,
 ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
     incoming.iter_mut().for_each(|document| temporary_assignments::keep(before, document));
+    let user_findings = checks::user_safety::find(before, &incoming);
+    errors.extend(user_findings.errors);
     let set_by_scim = scim_ownership::keep(before, &mut incoming);
     let still_deactivated = user_status::keep_deactivated(before, &mut incoming);
     let (mut change, duplicates) = PendingConfigChange::new(before, &incoming);
@@ -44,6 +46,7 @@ pub(crate) fn plan(
     let mut warnings = checks::find_warnings(&change, author, early_warnings);
     warnings.extend(still_deactivated);
     warnings.extend(set_by_scim);
+    warnings.extend(user_findings.warnings);
 
     // `change` shares the submitted documents. Without it, they move into the plan uncopied.
     drop(change);

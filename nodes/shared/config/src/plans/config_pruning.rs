@@ -6,7 +6,9 @@
 
 use std::{collections::BTreeSet, ops::Bound, sync::Arc};
 
-use api_types::v1::{Document, DocumentChange, DocumentError, SourceFile};
+use api_types::v1::{
+    Document, DocumentChange, DocumentError, SourceFile, UserRole, document::Kind,
+};
 use imbl::OrdMap;
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
@@ -101,6 +103,7 @@ pub fn prune(
     if let Some(count) = count.filter(|count| *count != plan.removals.len()) {
         return Err(vec![count_mismatch_error(&plan.removals, count)]);
     }
+    plan.warnings.extend(kept.iter().filter_map(|change| kept_role_warning(stored, change)));
     plan.changes.extend(kept);
     plan.prune_marks = marks;
     Ok(plan)
@@ -137,6 +140,25 @@ fn find_absent(
         }
     }
     (removed, kept)
+}
+
+/// Warns that removing a group or a user from the files has not withdrawn their role.
+fn kept_role_warning(stored: &DocumentStore, kept: &DocumentChange) -> Option<DocumentError> {
+    let (role, remedy) = match stored.find(&kept.kind, &kept.tenant, &kept.name)?.kind.as_ref()? {
+        Kind::Group(group) => (group.role(), "apply the group without `role`"),
+        Kind::Agent(agent) if !agent.deactivated => (agent.role(), "deactivate the user"),
+        _ => return None,
+    };
+    (!matches!(role, UserRole::Unspecified | UserRole::Agent)).then(|| DocumentError {
+        document: format!("{} {}", kept.kind, kept.name),
+        field: "role".to_owned(),
+        message: format!(
+            "the role {} remains, because the document was changed in another way and is not \
+             pruned; to withdraw it, {remedy}",
+            role.word()
+        ),
+        ..DocumentError::default()
+    })
 }
 
 fn count_mismatch_error(removed: &[ConfigKey], count: usize) -> DocumentError {

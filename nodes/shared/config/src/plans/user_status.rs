@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use api_types::v1::{Document, DocumentError, document::Kind};
+use api_types::v1::{Agent, Document, DocumentError, document::Kind};
 
 use super::{ConfigChangePlan, config_diff, scim_ownership::is_provisioned};
 use crate::model::{
@@ -47,10 +47,21 @@ pub fn restored_user(stored: &DocumentStore, then: &Document, deleted: &Document
 }
 
 /// Plans deactivating or reactivating a stored user. It runs no checks, so that nothing else in the
-/// configuration can prevent a deactivation.
+/// configuration can prevent a deactivation. Under a login policy, the SIP password does not return.
 #[must_use]
-pub fn plan_user_status(user: &Document, deactivated: bool) -> ConfigChangePlan {
-    let changed = with_user_status(user, deactivated);
+pub fn plan_user_status(
+    stored: &DocumentStore,
+    user: &Document,
+    deactivated: bool,
+) -> ConfigChangePlan {
+    let mut changed = with_user_status(user, deactivated);
+    if is_deactivated(user) && !deactivated && stored.login_policy_of(&user.tenant).is_some() {
+        crate::remove_password_digests(&mut changed);
+    }
+    if let Some(Kind::Agent(Agent { scim: Some(record), .. })) = &mut changed.kind {
+        record.refused_action.clear();
+    }
+
     let action = if changed == *user { "unchanged" } else { "changed" };
     let fields = config_diff::field_changes(user, &changed);
     let change = key(user).map(|key| config_diff::document_change(action, &key, user, fields));
@@ -106,7 +117,7 @@ mod tests {
 
     fn active_and_deactivated() -> (DocumentStore, DocumentStore) {
         let active = apply(&DocumentStore::default(), ACTIVE).upserts;
-        let deactivated = plan_user_status(&active[0], true).upserts;
+        let deactivated = plan_user_status(&DocumentStore::default(), &active[0], true).upserts;
         (active.into_iter().collect(), deactivated.into_iter().collect())
     }
 
@@ -150,8 +161,8 @@ mod tests {
         assert!(routed.deactivated && routed.phone.is_empty() && routed.calls_out.is_empty());
         assert!(!routed.role().may_monitor());
 
-        assert_eq!(plan_user_status(tom, true).upserts, []);
-        let reactivated = plan_user_status(tom, false).upserts;
+        assert_eq!(plan_user_status(&DocumentStore::default(), tom, true).upserts, []);
+        let reactivated = plan_user_status(&DocumentStore::default(), tom, false).upserts;
         assert_eq!(reactivated.first(), active.find("Agent", "", "tom"));
     }
 }

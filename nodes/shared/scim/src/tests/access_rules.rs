@@ -160,6 +160,48 @@ fn token_cannot_take_over_an_admin_unless_the_tenant_allows_it() {
 }
 
 #[test]
+fn admin_is_deactivated_unless_they_are_the_last_or_an_emergency_account() {
+    let mut server = Server::new(CENTRE);
+    let boss = format!("/Users/{}", server.user("boss@example.com"));
+    assert_eq!(server.agent("boss").login_name, "boss@example.com");
+    let leave = patch_body(&replace("active", false));
+    let refused =
+        |server: &Server| server.agent("boss").scim.as_ref().map(|it| it.refused_action.clone());
+    assert_eq!(server.fail(&format!("PATCH {boss}"), &leave), "403");
+    server.patch(&boss, &[replace("title", "Head of Service")]);
+    assert_eq!(refused(&server).as_deref(), Some("deactivate"));
+
+    server.apply("{kind: Agent, name: root, role: admin}");
+    server.apply("{kind: Centre, name: main, login_policy: {emergency_accounts: [boss]}}");
+    assert_eq!(server.fail(&format!("PATCH {boss}"), &leave), "403");
+    server.apply("{kind: Centre, name: main, login_policy: {emergency_accounts: [root]}}");
+    server.succeed(&format!("PATCH {boss}"), &leave);
+    assert!(server.agent("boss").deactivated);
+    assert_eq!(refused(&server).as_deref(), Some(""));
+}
+
+#[test]
+fn file_for_another_person_cannot_raise_a_provisioned_users_role() {
+    let mut server = Server::new(CENTRE);
+    server.user("anna@example.com");
+    let file = files("{kind: Agent, name: anna, login_name: other@example.com, role: admin}");
+    let errors = config::check(&server.store, LATEST_VERSION, &file).expect_err("it is refused");
+    assert_eq!(errors[0].field, "login_name");
+}
+
+#[test]
+fn nested_group_is_skipped_and_the_other_changes_apply() {
+    let mut server = Server::new(CENTRE);
+    let anna = server.user("anna");
+    let leads = server.group("Team Leads", &[&anna]);
+    let nested = server.group("Nested", &[]);
+    let change =
+        |op: &str, id: &str| json!({ "op": op, "path": "members", "value": [{ "value": id }] });
+    server.patch(&format!("/Groups/{leads}"), &[change("add", &nested), change("remove", &anna)]);
+    assert_eq!(server.agent("anna").role, 0);
+}
+
+#[test]
 fn deleted_user_stays_as_a_deactivated_agent_and_frees_the_user_name() {
     let mut server = Server::new(CENTRE);
     let tom = server.user("tom@example.com");

@@ -244,7 +244,10 @@ impl<'a> Dialler<'a> {
             }
             timings.push(Timing::new(name, times, rows));
         }
-        let task = ExpireHistoryTask { before_ms_by_tenant: [("main".into(), LAST_DAY_MS)].into() };
+        let task = ExpireHistoryTask {
+            before_ms_by_tenant: [("main".into(), LAST_DAY_MS)].into(),
+            audit_before_ms: 0,
+        };
         let started = Instant::now();
         assert!(!Box::pin(self.db.expire(&task)).await.unwrap());
         timings.push(Timing::new("retention, none expired", vec![started.elapsed()], 0));

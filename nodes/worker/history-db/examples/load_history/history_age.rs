@@ -116,7 +116,7 @@ async fn expire_hours(db: &Database, centre: &Centre) -> Timing {
     let mut times = Vec::new();
     for hour in 0..RUNS {
         let before_ms_by_tenant = [("main".to_owned(), first_ms + (9 + hour) * HOUR_MS)].into();
-        let task = ExpireHistoryTask { before_ms_by_tenant };
+        let task = ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
 
         let started = Instant::now();
         while db.expire(&task).await.unwrap() {}

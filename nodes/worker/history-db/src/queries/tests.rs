@@ -431,7 +431,10 @@ async fn check_report(tenant: Tenant) {
     assert_eq!(hours.rows.iter().map(|row| row.contacts).collect::<Vec<_>>(), [2, 5]);
 
     let before_ms_by_tenant = [(tenant.name.to_owned(), at(10, 0))].into();
-    assert_eq!(tenant.db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+    assert_eq!(
+        tenant.db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+        Ok(false)
+    );
     assert_eq!(
         lines(&report(by("tenant"), at(0, 1), at(31, 0), None).await),
         ["report: 1 calls, 1 answered, 1 of 1 resolved, 0 repeats by 0"]

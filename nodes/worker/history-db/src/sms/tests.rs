@@ -265,7 +265,10 @@ async fn erasure_and_retention_remove_messages_and_their_events() {
         let events = events.expect("the database works");
         assert!(events.len() == 1 && events[0].contains("Thanks"), "{events:?}");
 
-        let task = ExpireHistoryTask { before_ms_by_tenant: [("main".into(), NOW + 1)].into() };
+        let task = ExpireHistoryTask {
+            before_ms_by_tenant: [("main".into(), NOW + 1)].into(),
+            audit_before_ms: 0,
+        };
         outbox.db.expire(&task).await.expect("the database works");
         assert_eq!(outbox.messages().await, []);
     }

@@ -104,7 +104,10 @@ fn random_history(rng: &mut fastrand::Rng) -> Vec<Record> {
 
 async fn expire(db: &Database, minute: u64) {
     let before_ms_by_tenant = [("main".to_owned(), START_MS + minute * MINUTE_MS)].into();
-    assert_eq!(db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+    assert_eq!(
+        db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+        Ok(false)
+    );
 }
 
 /// Compares reports with random periods, filters, visibilities and page sizes.

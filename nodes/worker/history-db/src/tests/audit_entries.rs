@@ -80,3 +80,31 @@ async fn tenant_finds_each_of_its_own_requests_once() {
         }
     }
 }
+
+#[tokio::test]
+async fn expiry_keeps_the_newest_expired_records_and_verification_reads_the_rest_in_order() {
+    for database in TestDatabase::both() {
+        let db = database.open();
+        append(&db, "test", records()).await;
+        let expiry = api_types::v1::ExpireHistoryTask {
+            audit_before_ms: START_MS + 3,
+            ..Default::default()
+        };
+        while db.expire(&expiry).await.expect("the records expire") {}
+
+        let query = Some(Query::StoredAuditRecords(Default::default()));
+        let mut task =
+            HistoryQueryTask { tenant: "main".into(), page_size: 1, query, ..Default::default() };
+        let mut found = Vec::new();
+        for _ in RECORDS {
+            let result = db.answer(&task).await.expect("the query succeeds");
+            let Some(Reply::StoredAuditRecords(page)) = result.reply else {
+                panic!("it is no page")
+            };
+            found.extend(page.records.into_iter().filter_map(|it| it.line).flat_map(|it| it.hash));
+            let Some(next) = result.next else { break };
+            task.after = Some(next);
+        }
+        assert_eq!(found, [4, 5, 6, 7, 8, 9]);
+    }
+}

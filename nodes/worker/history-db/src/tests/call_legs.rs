@@ -185,7 +185,7 @@ async fn report_counts_exactly_the_legs_of_any_period_until_they_expire() {
         }
 
         let before_ms_by_tenant = [("main".to_owned(), start_ms(40))].into();
-        let expiry = ExpireHistoryTask { before_ms_by_tenant };
+        let expiry = ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
         while db.expire(&expiry).await.expect("it succeeds") {}
         for table in ["stored_call_legs", "call_leg_totals"] {
             assert_eq!(select(&db, &format!("SELECT COUNT(*) FROM {table}")).await, ["0"]);

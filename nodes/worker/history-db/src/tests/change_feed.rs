@@ -222,7 +222,7 @@ async fn feed_has_older_contacts_and_follows_visibility_and_retention() {
         assert_eq!(supervisor.synced_calls(&db).await, [1, 2]);
 
         let before_ms_by_tenant = [("main".into(), START_MS + 1_000_000)].into();
-        let task = ExpireHistoryTask { before_ms_by_tenant };
+        let task = ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
         while Box::pin(db.expire(&task)).await.expect("retention succeeds") {}
         assert!(slow.read(&db, 10).await.is_none(), "it has missed a change");
         assert_eq!(current.synced_calls(&db).await, [3]);

@@ -344,7 +344,10 @@ async fn retention_deletes_only_expired_rows_in_steps(db: &Database) {
     let many = (0..ROWS_PER_STEP).map(|call| cdr("expiring", short_call(call))).collect();
     append(db, "first", many).await;
 
-    let task = ExpireHistoryTask { before_ms_by_tenant: [("expiring".into(), limit_ms)].into() };
+    let task = ExpireHistoryTask {
+        before_ms_by_tenant: [("expiring".into(), limit_ms)].into(),
+        audit_before_ms: 0,
+    };
     assert_eq!(db.expire(&task).await, Ok(true));
     assert_eq!(row_counts(db, "expiring").await, "2|8|2|1|1");
     assert_eq!(db.expire(&task).await, Ok(false));

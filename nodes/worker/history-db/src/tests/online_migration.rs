@@ -130,7 +130,10 @@ async fn incomplete_periods_are_neither_reported_nor_expired() {
         "{progress:?}"
     );
 
-    let expiry = ExpireHistoryTask { before_ms_by_tenant: [("main".to_owned(), last_ms)].into() };
+    let expiry = ExpireHistoryTask {
+        before_ms_by_tenant: [("main".to_owned(), last_ms)].into(),
+        audit_before_ms: 0,
+    };
     assert_eq!(db.expire(&expiry).await, Ok(false));
     assert_eq!(select(&db, "SELECT COUNT(*) FROM contacts").await, [CALLS.to_string()]);
 

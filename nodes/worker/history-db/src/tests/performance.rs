@@ -281,7 +281,10 @@ async fn figures_count_each_event_once_and_survive_a_rewind() {
         Box::pin(check_figures(&db)).await;
 
         let before_ms_by_tenant = [("main".to_owned(), START_MS + 48 * HOUR_MS)].into();
-        assert_eq!(db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+        assert_eq!(
+            db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+            Ok(false)
+        );
         for table in ["queue_visits", "contact_series", "contact_totals"] {
             assert_eq!(
                 select(&db, &format!("SELECT COUNT(*) FROM {table}")).await,

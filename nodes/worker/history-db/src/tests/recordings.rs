@@ -178,7 +178,10 @@ async fn records_are_stored_once_in_any_order_and_outlive_their_contact() {
         assert_eq!(claim(&db, LATER_MS + DAY_MS).await, []);
 
         let before_ms_by_tenant = [("main".to_owned(), LATER_MS)].into();
-        assert_eq!(db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+        assert_eq!(
+            db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+            Ok(false)
+        );
         assert_eq!(select(&db, ROWS).await[0], "ready|anna|60000|0");
     }
 }

@@ -67,7 +67,7 @@ async fn view_shows_the_latest_answers_until_they_are_erased_or_expire() {
         assert_eq!(select(&db, ANSWERS).await, ["old|mobile|+491715550123", "old|order|4711"]);
 
         let before_ms_by_tenant = [("old".into(), START_MS + 100_000)].into();
-        let task = ExpireHistoryTask { before_ms_by_tenant };
+        let task = ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
         while Box::pin(db.expire(&task)).await.expect("retention succeeds") {}
         let left = "SELECT COUNT(*) FROM stored_script_answers WHERE tenant = 'old'";
         assert_eq!(select(&db, left).await, ["0"]);

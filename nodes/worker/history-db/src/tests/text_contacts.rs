@@ -271,7 +271,10 @@ async fn text_contacts_count_only_in_their_channel_and_survive_a_rewind_until_th
         assert_eq!(select(&db, noted).await, ["00000000000000c0", "00000000000000e0"]);
 
         let before_ms_by_tenant = [("main".to_owned(), START_MS + 48 * 3_600_000)].into();
-        assert_eq!(db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+        assert_eq!(
+            db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+            Ok(false)
+        );
         for table in ["all_contacts", "all_contact_segments", "all_dispositions", "contact_totals"]
         {
             let count = select(&db, &format!("SELECT COUNT(*) FROM {table}")).await;

@@ -2,6 +2,7 @@
 //! fields, so they may only be added. A test compares them with `docs/webhooks.md`.
 
 use api_types::TenantName;
+use api_types::audit_subject;
 use api_types::{
     WebhookEventType,
     v1::{
@@ -113,9 +114,13 @@ impl Event {
                 });
                 (short_hash(&format!("alert/{}/{}", alert.queue, alert.agent)), data)
             }
+            // The records are numbered, so they need not wait for each other.
+            Kind::Audit(audit) => {
+                (short_hash(&format!("audit/{}", audit.number)), audit_data(audit)?)
+            }
             _ => return None,
         };
-        let body = body(event_type.name(), record.at_ms, TenantName::new(&record.tenant), data);
+        let body = body(event_type.name(), record.at_ms, audit_subject::tenant_of(record)?, data);
         Some(Self { event_type, subject, occurred_ms: record.at_ms, body, identity: None })
     }
 
@@ -150,6 +155,7 @@ impl Event {
             WebhookEventType::AlertRaised,
             WebhookEventType::AlertEscalated,
             WebhookEventType::AlertResolved,
+            WebhookEventType::AuditRecorded,
         ];
         (!without_call.contains(&self.event_type)).then_some(self.subject.as_str())
     }
@@ -184,6 +190,7 @@ fn type_of(record: &Record) -> Option<WebhookEventType> {
         }
         Kind::Message(_) => WebhookEventType::VoicemailUpdated,
         Kind::ConversationEvent(_) => WebhookEventType::ConversationStateChanged,
+        Kind::Audit(_) => WebhookEventType::AuditRecorded,
         Kind::Alert(alert) => match alert.event() {
             AlertEvent::Raised => WebhookEventType::AlertRaised,
             AlertEvent::Escalated => WebhookEventType::AlertEscalated,
@@ -192,6 +199,21 @@ fn type_of(record: &Record) -> Option<WebhookEventType> {
         },
         _ => return None,
     })
+}
+
+fn audit_data(record: &api_types::v1::AuditRecord) -> Option<Json> {
+    let audit = record.what.as_ref()?;
+    Some(json!({
+        "call_id": null,
+        "number": record.number,
+        "user": audit.who,
+        "role": audit.role,
+        "method": audit.method,
+        "subject": audit_subject::split_subject(&audit.subject).1,
+        "outcome": audit.outcome,
+        "request_number": (audit.of != 0).then_some(audit.of),
+        "client_address": audit.from,
+    }))
 }
 
 fn call_event_data(event: &CallEventRecord) -> Json {

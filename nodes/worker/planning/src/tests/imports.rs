@@ -136,7 +136,7 @@ async fn shifts_are_stored_whole_or_not_at_all() {
         let before_ms_by_tenant = [("main".to_owned(), time("2027-03-02 08:00"))].into();
         fixture
             .db
-            .expire(&ExpireHistoryTask { before_ms_by_tenant })
+            .expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 })
             .await
             .expect("retention runs");
         assert_eq!(listed(&mut fixture).await, stored[4..]);

@@ -107,7 +107,7 @@ impl FakeGateways {
             let login = LogInRequest {
                 name: "root".into(),
                 password: "root-secret".into(),
-                tenant: String::new(),
+                ..LogInRequest::default()
             };
             let session = desk.log_in(login).await?.into_inner();
             let mut request = tonic::Request::new(WatchDeskRequest::default());

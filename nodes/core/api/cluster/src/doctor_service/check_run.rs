@@ -71,6 +71,7 @@ impl DoctorService {
         results.extend(of_cluster);
         results.extend(of_processes);
         results.extend(Box::pin(self.check_data()).await);
+        results.extend(Box::pin(self.check_security()).await);
         let documents = self.querier.shards.queries().document_store().await;
         let has_inboxes = documents.is_some_and(|it| it.of_kind_named("Inbox").next().is_some());
         results.extend(self.check_required_workers(&processes, &checks, &results, has_inboxes));

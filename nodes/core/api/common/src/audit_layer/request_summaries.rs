@@ -4,6 +4,7 @@
 //! Most RPCs declare their summary in their `policy` option. Only those with `audit: CUSTOM` have
 //! code here.
 
+use crate::audit_records::sanitise;
 use api_types::{Value, rpc_policies::AuditedRequest};
 use mtls::AccessRole;
 use proto::v1::{
@@ -11,9 +12,6 @@ use proto::v1::{
     ChangeVoicemailRequest, Command, DeleteRequest, HangUpCallRequest, MonitorMode,
     NodeDesiredState, act_on_call_request::Action, command::Kind,
 };
-
-/// Maximum length of one name or list in an audit record, in characters.
-const TEXT_CHARS_MAX: usize = 200;
 
 /// The summary of a request for the audit log.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -236,14 +234,6 @@ fn change_token(name: &str, action: &str, by: &str) -> AuditRequestSummary {
     summary(format!("API token {name}: {action}"), by)
 }
 
-/// Truncates text and replaces its control characters with spaces.
-pub fn sanitise(text: &str) -> String {
-    text.chars()
-        .take(TEXT_CHARS_MAX)
-        .map(|letter| if letter.is_control() { ' ' } else { letter })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use api_types::rpc_policies::{self, Audit};
@@ -254,7 +244,11 @@ mod tests {
     };
 
     use super::*;
-    use crate::audit_layer::audited_method;
+
+    fn audited_method(path: &str) -> Option<&'static api_types::rpc_policies::Method> {
+        api_types::rpc_policies::find(path)
+            .filter(|method| !matches!(method.audit, api_types::rpc_policies::Audit::None))
+    }
     use node::rbac;
 
     fn decode(method: &str, bytes: &[u8]) -> Result<AuditedRequest, DecodeError> {
@@ -359,7 +353,7 @@ mod tests {
         let recorded = summary_of("Admin/Apply", &apply).expect("the request has an audit summary");
         assert!(
             recorded.by == "anna"
-                && recorded.subject.len() <= TEXT_CHARS_MAX
+                && recorded.subject.len() <= crate::audit_records::TEXT_CHARS_MAX
                 && !recorded.subject.contains('\n'),
             "{recorded:?}"
         );

@@ -50,6 +50,7 @@ fn team_supervisor() -> TenantAccessLevel {
     let plan = config::check(&DocumentStore::default(), version, &[file]).expect("it is valid");
     let authenticator = Authenticator::new(|| ());
     authenticator.update(AuthConfigSnapshot {
+        accounts: auth::UserAccounts::default(),
         documents: Arc::new(plan.upserts.into_iter().collect()),
         revoked_sessions: Default::default(),
         desk_displays: Default::default(),

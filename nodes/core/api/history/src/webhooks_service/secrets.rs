@@ -6,14 +6,15 @@
 use std::time::Duration;
 
 use api_types::TenantName;
+use auth::SecretSlot;
 use cluster_version::Feature;
 use node::{
-    directory::{ConfiguredWebhook, Directory, SecretAccess},
+    directory::{ConfiguredWebhook, Directory, SecretAccess, authorization_name},
     idempotent_attempt,
     rbac::requester_name,
 };
 use node_api::{
-    audit_layer::sanitise,
+    audit_records::sanitise,
     feature_gates::{VersionedFeature, require_cluster_feature},
     grpc_errors::rejection_status,
 };
@@ -52,20 +53,42 @@ impl WebhooksService {
             )));
         }
 
-        let value = SecretValue { text: key.clone() };
-        let change = match keep_current {
-            true => Secret::AdditionalSigningKey(value),
-            false => Secret::SigningKey(value),
+        let value = self.signing_keys(tenant.as_ref(), &secret, &key, *keep_current).await?;
+        let change = match *keep_current && value.key_id.is_empty() {
+            true => Secret::AdditionalSigningKey(value.clone()),
+            false => Secret::SigningKey(value.clone()),
         };
-        let (expected, keep_current) = (key.clone(), *keep_current);
         let is_applied = move |directory: &Directory| {
             let stored = directory.secret(tenant.as_ref(), &secret).value.unwrap_or_default();
-            stored == expected || keep_current && stored.starts_with(&expected)
+            stored.ciphertext == value.ciphertext && stored.text.starts_with(&value.text)
         };
         let reply = WebhookSigningKey { key };
         idempotent_attempt::save_result(&reply);
         self.commit(&webhook, &requester_name(request, by), change, is_applied).await?;
         Ok(reply)
+    }
+
+    /// Returns the value to propose. The directory cannot add a key to an encrypted value, so this does.
+    async fn signing_keys(
+        &self,
+        tenant: TenantName<&str>,
+        name: &str,
+        key: &str,
+        keep_current: bool,
+    ) -> Result<SecretValue, Status> {
+        let slot = SecretSlot::Secret { tenant: tenant.wire_name(), name };
+        let mut text = key.to_owned();
+        if keep_current && self.encryption.is_active().await {
+            let tenant = tenant.into_owned();
+            let name = name.to_owned();
+            let read = move |directory: &Directory| directory.secret(tenant.as_ref(), &name).value;
+            let stored = self.tasks.shards.queries().read_local_directory(read).await.flatten();
+            text = config::with_signing_key(
+                &self.encryption.keys.decrypt(slot, &stored.unwrap_or_default())?,
+                key,
+            );
+        }
+        self.encryption.protect(slot, text).await
     }
 
     /// Stores a header, or removes it if `value` is empty. Returns the origin of the webhook's URL.
@@ -79,21 +102,28 @@ impl WebhooksService {
         let webhook = self.find_for_change(request, name).await?;
         let origin = config::webhook_origin(&webhook.document);
 
-        let (subscription, expected) = (webhook.subscription.clone(), value.to_owned());
+        let subscription = webhook.subscription.clone();
+        let slot = SecretSlot::Secret {
+            tenant: &subscription.tenant,
+            name: &authorization_name(&subscription.name),
+        };
+        let value = match value {
+            "" => SecretValue::default(),
+            text => self.encryption.protect(slot, text.to_owned()).await?,
+        };
+        let expected = value.clone();
         let is_applied = move |directory: &Directory| {
             directory
                 .webhook(TenantName::new(&subscription.tenant), &subscription.name)
                 .is_some_and(|webhook| {
                     let origin = config::webhook_origin(&webhook.document);
                     match webhook.authorization {
-                        Some(row) => {
-                            row.origin == origin && row.value.is_some_and(|it| it.text == expected)
-                        }
-                        None => expected.is_empty(),
+                        Some(row) => row.origin == origin && row.value.as_ref() == Some(&expected),
+                        None => expected == SecretValue::default(),
                     }
                 })
         };
-        let change = Secret::Authorization(SecretValue { text: value.to_owned() });
+        let change = Secret::Authorization(value);
         self.commit(&webhook, &requester_name(request, by), change, is_applied).await?;
         Ok(origin)
     }

@@ -42,8 +42,11 @@ impl DeskService {
             .await?;
         let fingerprint = password_fingerprint(&change.hash);
         self.commit_password(change).await?;
-        let session =
-            self.authenticator.log_in_after_password_change(&user.name, &fingerprint, now_ms())?;
+        let session = self.authenticator.log_in_after_password_change(
+            &user.session,
+            &fingerprint,
+            now_ms(),
+        )?;
         let (user, token) = session.ok_or_else(|| {
             Status::unauthenticated("the password was changed; log in again with the new password")
         })?;
@@ -56,9 +59,9 @@ impl DeskService {
     ) -> Result<Response<SetPasswordReply>, Status> {
         let (scope, role) = (TenantScope::of(&request)?, caller_role(&request));
         let SetPasswordRequest { name, password, clear } = request.into_inner();
-        let tenant = self.tenant_in_scope(&scope, &name).await?;
+        let user = self.user_in_scope(&scope, &name).await?;
         let hash = match (clear, password.is_empty()) {
-            (false, _) => self.authenticator.hash_new_password(&password).await?,
+            (false, _) => self.authenticator.hash_new_password(&user, &password).await?,
             (true, true) => String::new(),
             (true, false) => {
                 return Err(Status::invalid_argument("set either password or clear, not both"));
@@ -66,7 +69,7 @@ impl DeskService {
         };
         let by_operator = role == AccessRole::Operator;
         let set = SetLoginPassword {
-            tenant: tenant.wire_name().to_owned(),
+            tenant: user.tenant,
             agent: name,
             hash,
             by_operator,
@@ -82,7 +85,7 @@ impl DeskService {
         let name = match request.get_ref().name.as_str() {
             "" => logged_in(&request)?.name.clone(),
             name if matches!(caller_role(&request), AccessRole::Operator | AccessRole::Admin) => {
-                self.tenant_in_scope(&TenantScope::of(&request)?, name).await?;
+                self.user_in_scope(&TenantScope::of(&request)?, name).await?;
                 name.to_owned()
             }
             _ => {
@@ -119,10 +122,6 @@ impl DeskService {
             sleep(POLL_INTERVAL).await;
         }
         Ok(AwaitPasswordReply {})
-    }
-
-    async fn tenant_in_scope(&self, scope: &TenantScope, name: &str) -> Result<TenantName, Status> {
-        Ok(TenantName::new(&self.user_in_scope(scope, name).await?.tenant).into_owned())
     }
 
     /// Returns the document of an agent whom the client may see. It asks the leader, because the

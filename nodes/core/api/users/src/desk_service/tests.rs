@@ -104,6 +104,7 @@ fn logged_in(name: &str) -> Arc<AuthenticatedUser> {
         desk_displays: NoticesAndWallboards::default(),
         login_passwords: auth::LoginPasswords::default(),
         sso: SsoBindings::default(),
+        accounts: Default::default(),
         api_tokens: auth::ApiTokenStore::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),
         cluster_version: acd::LATEST_VERSION,

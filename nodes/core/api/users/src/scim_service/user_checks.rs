@@ -97,14 +97,18 @@ impl ScimService {
         self.config.querier.commit(directory_entry::Kind::SetLoginPassword(lock)).await
     }
 
-    /// Returns the names of the deleted agents in the configuration history, and whether that
+    /// Returns the names of the deleted agents, and whether the configuration
     /// history still begins with the cluster's first version.
     async fn deleted_agents(&self, tenant: &TenantName) -> Result<(Vec<String>, bool), Status> {
         let read = |directory: &Directory| {
-            (directory.config_history().clone(), Arc::clone(directory.document_store()))
+            (
+                directory.config_history().clone(),
+                Arc::clone(directory.document_store()),
+                directory.former_users().clone(),
+            )
         };
         let read = self.config.querier.shards.queries().read_directory_as_leader(read).await;
-        let (versions, current) =
+        let (versions, current, former) =
             read.map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
 
         let tenant = tenant.wire_name().to_owned();
@@ -112,7 +116,9 @@ impl ScimService {
             let deleted = versions.deleted_documents(&current).into_iter();
             let agents =
                 deleted.filter(|(key, it)| key.kind.name == "Agent" && it.tenant == tenant);
-            let names: Vec<String> = agents.map(|(key, _)| key.name.clone()).collect();
+            let reserved = former.of_tenant(&tenant).map(|user| user.name.clone());
+            let names: Vec<String> =
+                agents.map(|(key, _)| key.name.clone()).chain(reserved).collect();
             let is_complete = versions.list().next_back().is_none_or(|oldest| oldest.number <= 1);
             (names, is_complete)
         });

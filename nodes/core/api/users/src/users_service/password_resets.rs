@@ -12,7 +12,7 @@ use node::{
     monotonic_clock::now_ms,
 };
 use node_api::{
-    audit_layer::write_record,
+    audit_records::write_record,
     feature_gates::{VersionedFeature, require_cluster_feature},
     grpc_errors::not_loaded_status,
 };
@@ -124,7 +124,7 @@ impl UsersService {
         let set = SetLoginPassword {
             tenant: user.tenant.clone(),
             agent: token.agent(),
-            hash: self.authenticator.hash_new_password(&request.get_ref().password).await?,
+            hash: self.authenticator.hash_new_password(&user, &request.get_ref().password).await?,
             link_sha256: token.sha256(),
             ..SetLoginPassword::default()
         };

@@ -123,7 +123,7 @@ async fn tenant_cannot_overwrite_shared_secret_before_upgrade() {
         .await
         .expect("the node is reachable");
     let mut set = async |tenant: &str| {
-        let value = Some(SecretValue { text: "a-secret".into() });
+        let value = Some(SecretValue { text: "a-secret".into(), ..SecretValue::default() });
         let mut request =
             tonic::Request::new(SetSecretRequest { name: "crm".into(), value, by: "test".into() });
         request

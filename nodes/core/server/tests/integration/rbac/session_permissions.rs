@@ -43,7 +43,7 @@ impl MtlsTestNode {
 
     async fn log_in(&self, name: &str) -> String {
         let password = format!("{}-secret", name.split('@').next().unwrap_or_default());
-        let asked = LogInRequest { name: name.into(), password, tenant: String::new() };
+        let asked = LogInRequest { name: name.into(), password, ..LogInRequest::default() };
         DeskClient::new(self.desk().await)
             .log_in(asked)
             .await
@@ -239,7 +239,7 @@ async fn user_changes_are_scoped_and_audited() {
         .await
         .expect("a supervisor can end the session of an agent in her team");
     let ended = desk
-        .get_session(with_session(&anna, GetSessionRequest {}))
+        .get_session(with_session(&anna, GetSessionRequest::default()))
         .await
         .expect_err("the ended session is rejected");
     assert!(ended.message().contains(SESSION_ENDED_ERROR), "{ended}");

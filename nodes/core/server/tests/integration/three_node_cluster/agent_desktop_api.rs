@@ -98,7 +98,7 @@ async fn log_in(cluster: &ThreeNodeCluster, index: usize, name: &str) -> Session
     let message = LogInRequest {
         name: name.into(),
         password: format!("{name}-secret"),
-        tenant: String::new(),
+        ..LogInRequest::default()
     };
     desk(cluster, index).await.log_in(message).await.expect("the login succeeds").into_inner()
 }
@@ -212,8 +212,11 @@ async fn desk_updates_respect_permissions_across_failover() {
     apply_and_sync(&cluster, CONFIG_YAML, "known").await;
     let leader = cluster.leader(&[0, 1, 2]).await;
     let others: Vec<usize> = (0..3).filter(|index| *index != leader).collect();
-    let wrong_login =
-        LogInRequest { name: "anna".into(), password: "ben-secret".into(), tenant: String::new() };
+    let wrong_login = LogInRequest {
+        name: "anna".into(),
+        password: "ben-secret".into(),
+        ..LogInRequest::default()
+    };
     let refused = desk(&cluster, others[0])
         .await
         .log_in(wrong_login)
@@ -233,8 +236,10 @@ async fn desk_updates_respect_permissions_across_failover() {
         "{phone:?}"
     );
     for index in 0..3 {
-        let known =
-            desk(&cluster, index).await.get_session(with_session(&kim, GetSessionRequest {})).await;
+        let known = desk(&cluster, index)
+            .await
+            .get_session(with_session(&kim, GetSessionRequest::default()))
+            .await;
         let known = known.expect("every node accepts the session").into_inner();
         assert_eq!(
             (known.name.as_str(), known.role.as_str(), known.token.as_str()),
@@ -334,7 +339,7 @@ async fn ending_session_closes_its_streams_on_all_nodes() {
     let state = async |index, session| {
         let known = desk(&cluster, index)
             .await
-            .get_session(with_session(session, GetSessionRequest {}))
+            .get_session(with_session(session, GetSessionRequest::default()))
             .await;
         known.map_or_else(|status| status.code(), |_| Code::Ok)
     };
@@ -510,7 +515,7 @@ async fn notices_reach_teams_and_wallboard_hides_callers() {
     let known = wait_until("another node accepts the wallboard token", async || {
         desk(&cluster, 1)
             .await
-            .get_session(with_session(&wallboard, GetSessionRequest {}))
+            .get_session(with_session(&wallboard, GetSessionRequest::default()))
             .await
             .ok()
     });
@@ -537,7 +542,7 @@ async fn notices_reach_teams_and_wallboard_hides_callers() {
     let forged = Session { token: token.replace("tv-", "tv-1"), ..Session::default() };
     let refused = desk(&cluster, 1)
         .await
-        .get_session(with_session(&forged, GetSessionRequest {}))
+        .get_session(with_session(&forged, GetSessionRequest::default()))
         .await
         .expect_err("the forged session is rejected");
     assert_eq!(refused.code(), Code::Unauthenticated, "{refused}");

@@ -103,7 +103,7 @@ async fn check_that_no_credentials_are_issued(cluster: &ThreeNodeCluster, token:
     let mut client = desk(cluster, 1).await;
     let links = client.list_screens(with_session(token, ListWallboardsRequest {})).await;
     assert_eq!(code(links), Code::PermissionDenied);
-    let session = client.get_session(with_session(token, GetSessionRequest {})).await;
+    let session = client.get_session(with_session(token, GetSessionRequest::default())).await;
     let session = session.expect("the token is valid").into_inner();
     assert_eq!((session.name.as_str(), session.role.as_str()), ("token:crm", "admin"));
     assert!(session.token.is_empty() && session.phone.is_none());
@@ -144,7 +144,7 @@ async fn check_revocation(cluster: &ThreeNodeCluster, token: &Session) {
     assert!(unconfirmed.len() < 3, "no node confirmed the revocation");
     // On a busy machine, a node may miss the deadline. All others must refuse the token at once.
     for index in (0..3_usize).filter(|index| !unconfirmed.contains(&format!("n{}", index + 1))) {
-        let request = with_session(token, GetSessionRequest {});
+        let request = with_session(token, GetSessionRequest::default());
         let session = desk(cluster, index).await.get_session(request).await;
         assert_eq!(code(session), Code::Unauthenticated);
     }

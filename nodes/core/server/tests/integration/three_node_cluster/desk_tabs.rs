@@ -189,7 +189,7 @@ impl MockDeskServer {
 
 async fn log_in(cluster: &ThreeNodeCluster, name: &str) -> Session {
     let request =
-        LogInRequest { name: name.into(), password: "a-secret".into(), tenant: String::new() };
+        LogInRequest { name: name.into(), password: "a-secret".into(), ..LogInRequest::default() };
     desk(cluster, 0).await.log_in(request).await.expect("the login succeeds").into_inner()
 }
 

@@ -48,7 +48,7 @@ async fn http_lookup_routes_call_and_falls_back_on_timeout() {
     let mut secrets = SecretsClient::connect(format!("http://{}", cluster.nodes[2].endpoint))
         .await
         .expect("the node is reachable");
-    let value = Some(SecretValue { text: "hush".into() });
+    let value = Some(SecretValue { text: "hush".into(), ..SecretValue::default() });
     secrets
         .set(SetSecretRequest { name: "crm".into(), value, by: "anna".into() })
         .await

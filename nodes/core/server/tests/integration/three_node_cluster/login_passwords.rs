@@ -24,7 +24,7 @@ async fn log_in(
     password: &str,
 ) -> Result<Session, Code> {
     let request =
-        LogInRequest { name: name.into(), password: password.into(), tenant: String::new() };
+        LogInRequest { name: name.into(), password: password.into(), ..LogInRequest::default() };
     let reply = desk(cluster, index).await.log_in(request).await;
     reply.map(tonic::Response::into_inner).map_err(|status| status.code())
 }
@@ -44,8 +44,8 @@ async fn password_changes_work_at_once_on_every_node() -> Result<(), Box<dyn std
         let mut client = desk(&cluster, index).await;
         let renewed = client.change_password(with_session(&own, change.clone())).await?;
         let mut client = desk(&cluster, next).await;
-        client.get_session(with_session(renewed.get_ref(), GetSessionRequest {})).await?;
-        let ended = client.get_session(with_session(&other, GetSessionRequest {})).await;
+        client.get_session(with_session(renewed.get_ref(), GetSessionRequest::default())).await?;
+        let ended = client.get_session(with_session(&other, GetSessionRequest::default())).await;
         assert_eq!(ended.err().map(|status| status.code()), Some(Code::Unauthenticated));
         let old = log_in(&cluster, next, "anna", &change.current_password).await;
         assert_eq!(old.err(), Some(Code::Unauthenticated));

@@ -101,7 +101,7 @@ fn audio(id: u64, offset: u64) -> GetRecordingAudioRequest {
 
 pub(super) async fn log_in(cluster: &ThreeNodeCluster, name: &str) -> Session {
     let request =
-        LogInRequest { name: name.into(), password: "secret".into(), tenant: String::new() };
+        LogInRequest { name: name.into(), password: "secret".into(), ..LogInRequest::default() };
     desk(cluster, 0).await.log_in(request).await.expect("the login succeeds").into_inner()
 }
 

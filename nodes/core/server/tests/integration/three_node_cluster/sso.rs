@@ -175,7 +175,7 @@ async fn sso_login_is_verified_and_scoped_to_tenant() {
     let mut secrets = SecretsClient::connect(format!("http://{}", cluster.nodes[0].endpoint))
         .await
         .expect("the node is reachable");
-    let value = Some(SecretValue { text: "a hush".into() });
+    let value = Some(SecretValue { text: "a hush".into(), ..SecretValue::default() });
     secrets
         .set(SetSecretRequest { name: "desk".into(), value, by: "anna".into() })
         .await
@@ -187,7 +187,7 @@ async fn sso_login_is_verified_and_scoped_to_tenant() {
         acme_provider.sso_yaml()
     );
     apply_and_sync(&cluster, &config_yaml, "known").await;
-    let value = Some(SecretValue { text: "a hush".into() });
+    let value = Some(SecretValue { text: "a hush".into(), ..SecretValue::default() });
     let mut of_acme =
         tonic::Request::new(SetSecretRequest { name: "desk".into(), value, by: "anna".into() });
     of_acme.metadata_mut().insert("cordboard-tenant", "acme".parse().expect("the text is ASCII"));
@@ -209,7 +209,7 @@ async fn sso_login_is_verified_and_scoped_to_tenant() {
     assert_eq!((session.name.as_str(), session.role.as_str()), ("anna", "agent"));
     let known = desk(&cluster, 2)
         .await
-        .get_session(with_session(&session, GetSessionRequest {}))
+        .get_session(with_session(&session, GetSessionRequest::default()))
         .await
         .expect("the token is accepted");
     assert_eq!(known.get_ref().name, "anna");

@@ -15,6 +15,10 @@ pub(super) fn server(fake: FakeNode) -> SecretsServer<FakeNode> {
 
 #[tonic::async_trait]
 impl Secrets for FakeNode {
+    async fn list_keys(&self, _: Request<ListSecretsKeysRequest>) -> RpcResult<SecretsKeyList> {
+        Ok(Response::new(SecretsKeyList::default()))
+    }
+
     async fn set(&self, request: Request<SetSecretRequest>) -> RpcResult<SecretSet> {
         self.received.lock().await.secrets.push(request.into_inner());
         Ok(Response::new(SecretSet {}))

@@ -547,7 +547,7 @@ impl Admin for FakeNode {
             Vec::new()
         };
         let yaml = config::to_yaml(&documents);
-        Ok(Response::new(DocumentList { version: 4, yaml, documents }))
+        Ok(Response::new(DocumentList { version: 4, yaml, documents, deleted_agents: Vec::new() }))
     }
     async fn act_on_call(&self, request: Request<ActOnCallRequest>) -> RpcResult<CallDetail> {
         let request = request.into_inner();

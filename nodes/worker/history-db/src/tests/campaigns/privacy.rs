@@ -38,7 +38,7 @@ impl Fixture<'_> {
 
     pub(super) async fn expire(&self, before_ms: u64) {
         let before_ms_by_tenant = [(self.task.tenant.clone(), before_ms)].into();
-        let task = ExpireHistoryTask { before_ms_by_tenant };
+        let task = ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
         while Box::pin(self.db.expire(&task)).await.expect("retention succeeds") {}
     }
 

@@ -281,6 +281,7 @@ async fn what_cannot_be_proved_suspends_the_tenant() {
         assert_eq!(other.lease(1).await.len(), usize::from(cause != causes[3]), "{cause}");
         let expiry = ExpireHistoryTask {
             before_ms_by_tenant: [(TENANT.to_owned(), START_MS + DAY_MS)].into(),
+            audit_before_ms: 0,
         };
         db.expire(&expiry).await.expect("retention runs");
         assert_eq!(fixture.view("contacts", "COUNT(*)", "1").await, ["1"]);

@@ -196,7 +196,10 @@ async fn erasure_removes_notes_and_retention_removes_evaluations() {
         later.change(&drafts[1], note("new", None)).await.expect("it is another person's call");
 
         let before_ms_by_tenant = [("main".to_owned(), lead.now_ms)].into();
-        assert_eq!(db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+        assert_eq!(
+            db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+            Ok(false)
+        );
         for table in
             ["evaluations", "evaluation_answers", "evaluation_notes", "evaluation_form_versions"]
         {

@@ -230,7 +230,7 @@ async fn check_agent_deleted_during_a_call(db: &Database) {
     assert_eq!(contacts(db, &loans).await[0], [6]);
 
     let before_ms_by_tenant = [("main".to_owned(), START_MS + DAY_MS)].into();
-    let expiry = api_types::v1::ExpireHistoryTask { before_ms_by_tenant };
+    let expiry = api_types::v1::ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
     assert_eq!(db.expire(&expiry).await, Ok(false));
     assert_eq!(recordings(db, &loans).await[0], [6]);
 }

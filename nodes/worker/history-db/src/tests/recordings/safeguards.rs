@@ -351,7 +351,10 @@ async fn person_who_answered_a_callback_is_the_customer() {
         forget_participants(&db).await;
         db.set_cluster_version(cluster_version::LATEST_VERSION);
         let before_ms_by_tenant = [("main".to_owned(), LATER_MS)].into();
-        assert_eq!(db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
+        assert_eq!(
+            db.expire(&ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 }).await,
+            Ok(false)
+        );
         assert_eq!(erase(&db).await.calls_of_deleted_recordings, [3], "it outlives its contact");
         assert_eq!(stored_ids(&db).await, [2]);
     }

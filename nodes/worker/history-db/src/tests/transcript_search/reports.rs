@@ -153,7 +153,7 @@ async fn unmatched_speech_is_grouped_and_goes_with_its_contact() {
         db.erase(&EraseHistoryTask { step }).await.expect("the calls are erased");
         append(&db, "c", vec![cdr("", call_saying(4, "menu", "my name is Ada"))]).await;
         let before_ms_by_tenant = [("main".to_owned(), START_MS + 2 * DAY_MS)].into();
-        let expiry = ExpireHistoryTask { before_ms_by_tenant };
+        let expiry = ExpireHistoryTask { before_ms_by_tenant, audit_before_ms: 0 };
         db.expire(&expiry).await.expect("the first call expires");
         let rest = "SELECT tenant, text FROM unmatched_utterances ORDER BY tenant";
         assert_eq!(select(&db, rest).await, ["acme|my parcel", "main|My parcel!"]);

@@ -436,6 +436,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
         row("alerts", "Centre.alerts", section("alert-settings", "alert settings")),
         row("interrupted_by", "Centre.interrupted_by", section("interruption-rules", "rules")),
         row("sso", "Centre.log_in", section("single-sign-on", "SSO settings")),
+        row("login_policy", "Centre.login_policy", section("login-policy", "login policy")),
     ];
     page.kind(kind, &[first, scalar_rows("Centre"), rest].concat());
     page.nested("Recording defaults", "RecordingDefaults", &scalar_rows("RecordingDefaults"));
@@ -447,6 +448,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
         row("title", "Provider.title", text(limits::TITLE_CHARS_MAX)),
     ];
     page.nested("Single sign-on", "Provider", &[provider, scalar_rows("Provider")].concat());
+    page.nested("Login policy", "LoginPolicy", &scalar_rows("LoginPolicy"));
 }
 
 fn star_code_actions() -> Vec<ReferenceTableRow> {

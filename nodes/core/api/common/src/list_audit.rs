@@ -1,0 +1,52 @@
+//! Records who exports a list, and who searches customers' data in bulk.
+//!
+//! A client can leave out the mark of an export, so the lists with personal data are recorded either
+//! way. An agent's searches are not, because each contact makes one and they reach only their own.
+
+use std::sync::Arc;
+
+use api_types::{TenantName, rpc_policies::Method};
+use mtls::{AccessRole, GrpcCaller};
+use node::shard_router::ShardRouter;
+use proto::rest_metadata::EXPORT;
+use tonic::{body::Body, codegen::http::Request};
+
+use crate::{
+    audit_records::sanitise,
+    read_audit::{AuditedRead, ReadAudit},
+    tenant_scope::TENANT_HEADER,
+};
+
+#[derive(Clone)]
+pub(crate) struct ListAudit(Arc<ReadAudit>);
+
+impl ListAudit {
+    pub(crate) fn new(shards: ShardRouter) -> Self {
+        Self(Arc::new(ReadAudit::new(shards, "a search or an export was not recorded")))
+    }
+
+    /// Writes a record in the background if the request needs one.
+    pub(crate) fn record(&self, method: &'static Method, request: &Request<Body>) {
+        let caller = request.extensions().get::<GrpcCaller>();
+        let headers = request.headers();
+        let is_agent = caller.is_some_and(|caller| caller.role() == AccessRole::Agent);
+        let action = match (headers.contains_key(EXPORT), method.lists_personal_data) {
+            (true, "") if is_list(method) => "export a list or report".to_owned(),
+            (_, "") => return,
+            (true, what) => format!("export {what}"),
+            (false, _) if is_agent => return,
+            (false, what) => format!("search {what}"),
+        };
+
+        let tenant = headers.get(TENANT_HEADER).and_then(|name| name.to_str().ok());
+        let tenant = sanitise(TenantName::new(tenant.unwrap_or_default()).display_name());
+        let subject = format!("tenant {tenant}: {action}");
+        let object = format!("{} {subject}", method.name);
+        let read = AuditedRead { method: method.name, subject, object, is_always_recorded: false };
+        self.0.record_later(caller, headers, read);
+    }
+}
+
+fn is_list(method: &Method) -> bool {
+    ["/List", "/Search", "Report"].iter().any(|part| method.name.contains(part))
+}

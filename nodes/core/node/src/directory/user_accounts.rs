@@ -1,0 +1,219 @@
+//! Follows users through configuration changes: it reserves the names of those who are deleted, ends
+//! the credentials of those who leave, and audits changes of their rights (ADR 0165). It also applies
+//! the log entries for TOTP seeds and activity.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use api_types::TenantName;
+use auth::{API_TOKEN_USER_PREFIX, WALLBOARD_USER_PREFIX};
+use cluster_version::Feature;
+use proto::v1::{
+    Agent, Audit, Document, RecordActivity, Rejection, RejectionCode, SetTotpSeed, TotpSeed,
+    UserActivity, UserRole, document,
+};
+
+use super::{Directory, reject};
+
+/// A change of more users than this lists several of them in each audit record.
+const SINGLE_RECORDS_MAX: usize = 100;
+const USERS_PER_RECORD: usize = 15;
+const DESCRIPTION_CHARS_MAX: usize = 250;
+
+/// An Agent document before and after a change within one tenant. At least one is set.
+#[derive(Debug)]
+pub(super) struct UserChange {
+    before: Option<Arc<Document>>,
+    after: Option<Arc<Document>>,
+}
+
+impl UserChange {
+    /// Returns the changes between two versions of a document. A move to another tenant is a deletion
+    /// and a creation.
+    pub(super) fn between(
+        before: Option<&Arc<Document>>,
+        after: Option<&Arc<Document>>,
+    ) -> Vec<Self> {
+        let [before, after] =
+            [before, after].map(|it| it.filter(|it| agent_in(it).is_some()).cloned());
+        match (&before, &after) {
+            (None, None) => Vec::new(),
+            (Some(old), Some(new)) if old.tenant != new.tenant => {
+                vec![Self { before, after: None }, Self { before: None, after }]
+            }
+            _ => vec![Self { before, after }],
+        }
+    }
+
+    fn agents(&self) -> [Option<&Agent>; 2] {
+        [&self.before, &self.after].map(|document| document.as_deref().and_then(agent_in))
+    }
+
+    fn tenant_and_name(&self) -> (&str, &str) {
+        let document = self.after.as_deref().or(self.before.as_deref());
+        let name = document.and_then(agent_in).map_or("", |agent| agent.name.as_str());
+        (document.map_or("", |document| document.tenant.as_str()), name)
+    }
+
+    /// Says how the user's rights have changed, unless they have not or a plain agent was added.
+    fn describe(&self) -> Option<String> {
+        let plain = rights(&Agent::default());
+        let text = match self.agents() {
+            [None, Some(new)] if rights(new) != plain => format!("created as {}", rights(new)),
+            [Some(old), None] => format!("deleted, was {}", rights(old)),
+            [Some(old), Some(new)] => {
+                let status = if new.deactivated { "deactivated" } else { "reactivated" };
+                let status = (old.deactivated != new.deactivated).then_some(status);
+                match (status, rights(old), rights(new)) {
+                    (None, old, new) if old == new => return None,
+                    (Some(status), old, new) if old == new => format!("{status} as {new}"),
+                    (None, old, new) => format!("role changed from {old} to {new}"),
+                    (Some(status), old, new) => {
+                        format!("{status}, role changed from {old} to {new}")
+                    }
+                }
+            }
+            [None, _] => return None,
+        };
+        let text = format!("agent {}: {text}", self.tenant_and_name().1);
+        Some(text.chars().take(DESCRIPTION_CHARS_MAX).collect())
+    }
+}
+
+/// Describes a user's role, such as `supervisor of north, south`.
+fn rights(agent: &Agent) -> String {
+    let role = if agent.role() == UserRole::Unspecified { UserRole::Agent } else { agent.role() };
+    match agent.leads.as_slice() {
+        [] => role.word().to_owned(),
+        teams => format!("{} of {}", role.word(), teams.join(", ")),
+    }
+}
+
+fn agent_in(document: &Document) -> Option<&Agent> {
+    if let Some(document::Kind::Agent(agent)) = &document.kind { Some(agent) } else { None }
+}
+
+impl Directory {
+    /// Returns the deleted users.
+    pub const fn former_users(&self) -> &auth::FormerUsers {
+        &self.accounts.former_users
+    }
+
+    /// Updates the tables about users after the configuration change that `by` has made.
+    pub(super) fn follow_users(&mut self, changes: &[UserChange], by: &str) {
+        if !Feature::UserIdentities.is_enabled(self.cluster_version) {
+            return;
+        }
+        let mut descriptions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for change in changes {
+            self.follow_user(change);
+            if let Some(description) = change.describe() {
+                descriptions.entry(change.tenant_and_name().0).or_default().push(description);
+            }
+        }
+
+        for (tenant, all) in descriptions {
+            let tenant = TenantName::new(tenant).display_name();
+            for users in
+                all.chunks(if all.len() > SINGLE_RECORDS_MAX { USERS_PER_RECORD } else { 1 })
+            {
+                let record = Audit {
+                    who: by.to_owned(),
+                    method: "Users.ChangeAccess".to_owned(),
+                    subject: format!("tenant {tenant}, {}", users.join("; ")),
+                    outcome: "done".to_owned(),
+                    ..Audit::default()
+                };
+                self.write_own_audit(record);
+            }
+        }
+    }
+
+    fn follow_user(&mut self, change: &UserChange) {
+        let (tenant, name) = change.tenant_and_name();
+        match (change.agents(), &change.before) {
+            ([_, None], Some(deleted)) => {
+                self.accounts.former_users.insert(deleted, self.at_ms);
+                self.accounts.totp_seeds.remove(name);
+                self.revoked_sessions.revoke(name.to_owned(), 0, self.at_ms);
+            }
+            ([None, _], _) => self.accounts.former_users.remove(tenant, name),
+            ([Some(old), Some(new)], _) => {
+                // One who returns may have left before the tenant had a policy.
+                if new.deactivated != old.deactivated
+                    && self.documents.login_policy_of(tenant).is_some()
+                {
+                    self.login_passwords.end(tenant, name, self.at_ms);
+                    self.accounts.totp_seeds.remove(name);
+                }
+            }
+            ([Some(_), None], None) => {}
+        }
+    }
+
+    /// Reserves the names of the users who were deleted before cluster version 16, as far as the
+    /// configuration history goes back.
+    pub(super) fn adopt_former_users(&mut self) {
+        if Feature::UserIdentities.is_enabled(self.cluster_version) {
+            for deleted in self.config_history.deleted_documents(&self.documents).into_values() {
+                self.accounts.former_users.insert(deleted, 0);
+            }
+        }
+    }
+
+    /// Ends the login passwords of the users whom an identity provider manages, after a restore. It
+    /// does not report again who has left since the backup.
+    pub(super) fn end_provisioned_passwords(&mut self) {
+        for user in self.documents.of_kind_named("Agent") {
+            let agent = agent_in(user).filter(|_| config::scim_record(user).is_some());
+            if let Some(Agent { name, .. }) = agent
+                && !self.documents.is_emergency_account(&user.tenant, name)
+            {
+                self.login_passwords.end(&user.tenant, name, self.at_ms);
+            }
+        }
+    }
+
+    pub(super) fn set_totp_seed(&mut self, set: SetTotpSeed) -> Result<(), Rejection> {
+        let why = "authenticator apps require cluster version 16; run `cordctl upgrade finish`";
+        self.require(Feature::UserIdentities, why)?;
+        let SetTotpSeed { tenant, agent, value, step, by_operator } = set;
+        self.password_owner(&tenant, &agent, by_operator)?;
+
+        let Some(value) = value else {
+            self.accounts.totp_seeds.remove(&agent);
+            self.revoked_sessions.revoke(agent, 0, self.at_ms);
+            return Ok(());
+        };
+        if self.accounts.totp_seeds.get(&agent).is_some() {
+            let why = "an authenticator app has already been set up for this user; log in again";
+            return Err(reject(RejectionCode::WrongState, why));
+        }
+        self.note_stored_value(&value);
+        let value = Some(value);
+        let enrolled_at_ms = self.at_ms;
+        self.accounts.totp_seeds.insert(TotpSeed { agent, value, enrolled_at_ms, last_step: step });
+        Ok(())
+    }
+
+    pub(super) fn record_activity(&mut self, record: RecordActivity) -> Result<(), Rejection> {
+        self.require(Feature::UserIdentities, "activity requires cluster version 16")?;
+        for UserActivity { tenant, name, at_ms, totp_step } in record.users {
+            let exists = if let Some(token) = name.strip_prefix(API_TOKEN_USER_PREFIX) {
+                self.api_tokens.contains(&tenant, token)
+            } else if let Some(link) = name.strip_prefix(WALLBOARD_USER_PREFIX) {
+                self.desk_displays.wallboards(&tenant).any(|it| it.name == link)
+            } else {
+                self.documents.find("Agent", &tenant, &name).is_some()
+            };
+            if totp_step > 0
+                && let Some(seed) = self.accounts.totp_seeds.get_mut(&name)
+            {
+                seed.last_step = seed.last_step.max(totp_step);
+            }
+            if exists {
+                self.accounts.activity.set(tenant, name, at_ms);
+            }
+        }
+        Ok(())
+    }
+}
