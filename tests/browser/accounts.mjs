@@ -227,7 +227,9 @@ async function readAuditLog() {
   assert.match(lines.at(-1) ?? '', /otto.*agent ada: invite.*failed: PermissionDenied/);
 
   const { entries } = await (await apiLogIn('zoe@acme'))('AuditLog/ListAuditEntries');
-  assert.deepEqual([...new Set(entries.map((/** @type {{ user: string }} */ { user }) => user))], ['zoe']);
+  const byOthers = entries.filter((/** @type {{ user: string }} */ { user }) => user !== 'zoe');
+  assert.ok(entries.length > byOthers.length);
+  assert.deepEqual(byOthers.map((/** @type {{ subject: string }} */ { subject }) => subject), ['agent zoe: created as admin']);
 }
 
 await runScenario(async () => {

@@ -46,7 +46,7 @@ export async function serveCrm(desk, port) {
       reports.emit(report.name);
       return response.end();
     }
-    const options = searchParams.has('tenant') ? `, ${JSON.stringify({ tenant: searchParams.get('tenant') })}` : '';
+    const options = `, ${JSON.stringify({ tenant: searchParams.get('tenant') ?? undefined, user: searchParams.get('user') ?? undefined })}`;
     const page = EXAMPLE.replace('https://desk.example.com', desk).replace("('#phone'));", `('#phone')${options});${REPORTER}`);
     return response.setHeader('content-type', 'text/html').end(page);
   });

@@ -114,8 +114,10 @@ async function checkPermissionsAndRollback() {
   assert.deepEqual([await canLogIn('ben', password), await canLogIn('ben', 'a-secret')], [true, false], 'a rollback does not undo a reset');
 
   await ada.call('Admin/Delete', { kind: 'Agent', names: ['nora'] });
+  assert.match((await apply('{ kind: Agent, name: nora }')).errors[0].message, /belong to a deleted user/);
+  assert.deepEqual((await ada.call('Users/ReactivateUser', { name: 'nora' })).errors, []);
   assert.deepEqual((await apply('{ kind: Agent, name: nora, password: former-secret }')).errors, []);
-  assert.equal(await canLogIn('nora', 'battery horse'), false, 'a new user does not inherit the password of a deleted one');
+  assert.equal(await canLogIn('nora', 'battery horse'), false, 'a deleted user returns without their password');
   assert.equal(await canLogIn('nora', 'former-secret'), false, 'restoring a user does not revive a password that was replaced');
 
   const csv = new TextEncoder().encode('login,queues\nben,support\n');

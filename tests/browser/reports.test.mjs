@@ -92,6 +92,8 @@ test('queue names are never exported as formulas', async () => {
   // `text()` strips the byte order mark.
   assert.equal(await toCsv(rows, 'en-GB').text(), '\'=1+1,"a ""b"", c",7\r\n\'@x,<b>&,\r\n');
   assert.equal(await toCsv([['a;b', 0.25, 7]], 'de-AT').text(), '"a;b";0,25;7\r\n');
+  assert.equal(await toCsv([['x;=6+7;\t@a', ' ＝1', 'a=b']], 'en-GB').text(), '"x;\'=6+7;\t\'@a",\' ＝1,a=b\r\n');
+  assert.equal(await toCsv([['x,=1']], 'de-AT').text(), '"x,\'=1"\r\n');
   const workbook = await toXlsx(rows).text();
   assert.ok(workbook.startsWith('PK') && workbook.includes('<c t="inlineStr"><is><t xml:space="preserve">=1+1</t></is></c>'));
   assert.ok(workbook.includes('&#60;b&#62;&#38;') && !workbook.includes('<f>'));

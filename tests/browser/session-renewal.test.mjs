@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
-import { startRenewal } from '../../nodes/desk/pages/shell/session-renewal.ts';
+import { renewalIntervalMs, startRenewal } from '../../nodes/desk/pages/shell/session-renewal.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -38,4 +38,9 @@ test('the session is renewed every ten minutes, after a failure and after sleep'
   stop();
   await run(20 * MINUTE_MS);
   assert.equal(renewals, 2);
+});
+
+test('renewals become more frequent as an idle timeout approaches', () => {
+  const interval = (/** @type {number} */ timeout, /** @type {number} */ minutesLeft) => renewalIntervalMs({ idle_timeout_minutes: timeout, at_ms: 0, until_ms: minutesLeft * MINUTE_MS });
+  assert.deepEqual([interval(0, 1), interval(720, 720), interval(5, 5), interval(5, 1)], [600_000, 600_000, 100_000, 20_000]);
 });

@@ -34,6 +34,7 @@ async function connectCarrier(page) {
   await continueTo(page, 'SIP trunk');
   const centre = await stored(page, 'centres/main');
   assert.deepEqual([centre['calls_out_deny'], centre['external_call_minutes_max']], [['premium'], 240]);
+  assert.deepEqual(centre['login_policy'], { allow_sip_passwords: true }, 'the admin has only a SIP password');
 
   await page.getByLabel(/^Registration/).check();
   await field(page, 'Host').fill('127.0.0.1');
@@ -152,7 +153,14 @@ await runScenario(async () => {
 
   const tenant = await logIn(await visit(browser, address), 'joerg-weiss@acme-gmbh', 'first-secret');
   await waitVisible(tenant.getByText('0 of 7 steps done'));
-  await openStep(tenant, 'SIP trunk');
+  await press(tenant.getByRole('main'), 'Change password');
+  await field(tenant, 'Current password').fill('first-secret');
+  for (const index of [0, 1]) await tenant.locator('[autocomplete="new-password"]').nth(index).fill('lantern gravel oboe');
+  await press(tenant.getByRole('dialog'), 'Change password');
+  await tenant.getByText('You log in with your SIP password.').waitFor({ state: 'hidden' });
+  await field(tenant, 'Country').selectOption({ label: 'Germany' });
+  await continueTo(tenant, 'SIP trunk');
+  assert.deepEqual((await stored(tenant, 'centres/acme-gmbh'))['login_policy'], {});
   await waitVisible(tenant.getByText('only the operator of this Cordboard cluster can connect a carrier'));
   await assertNoOverflow(tenant, 'setup-tenant');
 });

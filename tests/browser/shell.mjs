@@ -70,9 +70,9 @@ await runScenario(async () => {
   const page = await visit(browser, `${home}/#wall`);
   const sectionsByUser = {
     anna: 'Desk, Wallboard, My shifts, Quality',
-    'aldo@acme': 'Campaigns, Contacts, Reports, Quality, Audit log',
+    'aldo@acme': 'Campaigns, Contacts, Reports, Quality, Audit log, Access review',
     vera: 'Supervisor, Wallboard, Campaigns, Contacts, Reports, Planning',
-    otto: 'Supervisor, Wallboard, Campaigns, Contacts, Reports, Planning, Users, IVR, Configuration, System health',
+    otto: 'Supervisor, Wallboard, Campaigns, Contacts, Reports, Planning, Users, IVR, Configuration, Access review, System health',
   };
   for (const [user, sections] of Object.entries(sectionsByUser)) {
     await logIn(page, user, 'a-secret');

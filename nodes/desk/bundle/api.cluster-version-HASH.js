@@ -1,1 +1,1 @@
-function n(e){return e.cluster_version>=15}function o(e){return e.cluster_version>=15}function s(e){return e.cluster_version>=15}function t(e){return e.cluster_version>=15}function r(e){return e.cluster_version>=16}export{n as a,o as b,s as c,t as d,r as e};
+function n(e){return e.cluster_version>=15}function o(e){return e.cluster_version>=15}function s(e){return e.cluster_version>=15}function t(e){return e.cluster_version>=15}function r(e){return e.cluster_version>=16}function i(e){return e.cluster_version>=16}export{n as a,o as b,s as c,t as d,r as e,i as f};

@@ -2,9 +2,9 @@
 import { render } from 'preact';
 import { EmbeddedPhone } from './embed/embedded-phone.tsx';
 import { connectToHost } from './embed/host-connection.ts';
-import { LOGIN_PATH } from './embed/login.ts';
 import { t } from './embed/messages.ts';
 import { language } from './i18n.ts';
+import { LOGIN_PATH } from './shell/sso.ts';
 import { Toasts } from './ui/errors.tsx';
 import { handleShortcut } from './ui/shortcuts.ts';
 

@@ -20,6 +20,7 @@ const PAUSE_KEYS = ['recording_auto_resume_seconds', 'recording_dtmf_masking'];
 const CONSENT_KEYS = ['recording_announcement', 'recording_after_external_transfer'];
 const RECORDING_KEYS = ['recording_retention_days', 'recording_minimum_retention_days', 'recording_retention_grace_days', 'recording_format', 'recording_code', 'transcription', 'transcripts_keep_phone_numbers', 'transcripts_keep_order_numbers'];
 export const SCIM_KEYS = ['scim_access'];
+const LOGIN_KEYS = ['login_policy', 'sso', 'audit_retention_days'];
 /** The settings of the whole cluster, which only the default tenant has. */
 const CLUSTER_KEYS = ['egress_deny', 'egress_allow', 'emergency', 'names'];
 
@@ -43,7 +44,7 @@ export function CentrePage(props: CentrePageProps): VNode {
 }
 
 export function CentreSettingsPage(): VNode {
-  const omit = [...DISPOSITION_KEYS, ...RECORDING_KEYS, ...PAUSE_KEYS, ...CONSENT_KEYS, ...SCIM_KEYS, 'recording', ...useApp().session.tenant ? CLUSTER_KEYS : []];
+  const omit = [...DISPOSITION_KEYS, ...RECORDING_KEYS, ...PAUSE_KEYS, ...CONSENT_KEYS, ...SCIM_KEYS, ...LOGIN_KEYS, 'recording', ...useApp().session.tenant ? CLUSTER_KEYS : []];
   return <CentrePage title={pageTitles.centres}>{(editor) => <KindFields editor={editor} omit={omit} />}</CentrePage>;
 }
 

@@ -9,6 +9,7 @@ import { CentreSettingsPage, DispositionsPage, RecordingPolicyPage } from './cen
 import { InboxForm, QueueForm } from './channel-forms.tsx';
 import type { DocumentFormProps } from './document-form.tsx';
 import { DocumentPages } from './document-pages.tsx';
+import { LoginPage } from './login-page.tsx';
 import { t } from './messages.ts';
 import { isPageOffered } from './offered-pages.ts';
 import { PromptForm } from './prompt-form.tsx';
@@ -48,7 +49,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
     { id: 'tenants', kind: 'Tenant', Form: TenantForm },
-    { id: 'scim', View: ScimPage }, { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
+    { id: 'login', View: LoginPage }, { id: 'scim', View: ScimPage }, { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
   ]],
 ];
 

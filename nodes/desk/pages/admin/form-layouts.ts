@@ -82,7 +82,7 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
       attemptLimits: ['attempts_per_number_max', 'attempts_per_number_days', 'attempt_interval_minutes', 'answered_interval_days'],
       callbacks: ['callback_digits_min', 'callback_allow', 'callback_allow_premium'],
       retention: ['history_retention_days', 'messages_days'],
-      security: ['public_url', 'sso', 'embed_origins', 'egress_allow', 'egress_deny', 'names'],
+      security: ['public_url', 'embed_origins', 'egress_allow', 'egress_deny', 'names'],
     },
   },
 };

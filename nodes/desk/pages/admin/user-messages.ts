@@ -31,9 +31,9 @@ export const t = defineMessages({
     'Сеансы деактивированного пользователя сразу завершаются, он больше не может входить и принимать звонки. Текущий разговор продолжится. Имя, настройки и история сохраняются.',
   ],
   reactivateEffect: [
-    'A reactivated user can log in with their previous password, and has their previous role and queues.',
-    'Ein reaktivierter Benutzer kann sich mit seinem bisherigen Passwort anmelden und hat seine bisherige Rolle und seine Warteschlangen.',
-    'Активированный пользователь сможет войти с прежним паролем и получит прежнюю роль и очереди.',
+    'A reactivated user has their previous role and queues. With a login policy, they need a new password or SSO; without one, their previous password works again.',
+    'Ein reaktivierter Benutzer hat seine bisherige Rolle und seine Warteschlangen. Mit einer Anmelderichtlinie benötigt er ein neues Passwort oder SSO; ohne sie gilt sein bisheriges Passwort wieder.',
+    'Активированный пользователь получит прежнюю роль и очереди. Если заданы правила входа, ему нужен новый пароль или SSO; иначе снова действует прежний пароль.',
   ],
   overridesProvider: [
     'You reactivated a user from your identity provider. Check that they are active there too, because it will not deactivate them again.',
@@ -50,5 +50,19 @@ export const t = defineMessages({
     'Wenn ein Benutzer ausgeschieden ist, deaktivieren Sie ihn besser. Nach dem Löschen zeigen seine Anrufe nur den Benutzernamen, und Filter bieten ihn nicht mehr an.',
     'Если сотрудник ушёл, лучше деактивируйте его. После удаления в его звонках останется только логин, и он пропадёт из фильтров.',
   ],
+  unlinkSso: ['Unlink the SSO account', 'SSO-Konto trennen', 'Отвязать учётную запись SSO'],
+  unlinkSsoEffect: [
+    'The user is logged out. The next SSO account that logs in with their name is linked to them, and gets their history.',
+    'Der Benutzer wird abgemeldet. Das nächste SSO-Konto, das sich mit seinem Namen anmeldet, wird mit ihm verknüpft und erhält seinen Verlauf.',
+    'Сеансы пользователя завершатся. Следующая учётная запись SSO, которая войдёт под его именем, будет связана с ним и получит его историю.',
+  ],
+  ssoUnlinked: ['The SSO account was unlinked.', 'Das SSO-Konto wurde getrennt.', 'Учётная запись SSO отвязана.'],
+  resetTotp: ['Reset the authenticator app', 'Authenticator-App zurücksetzen', 'Сбросить аутентификатор'],
+  resetTotpEffect: [
+    'The user is logged out, and whoever has their password can then set up a new app. Make sure that the request comes from this user.',
+    'Der Benutzer wird abgemeldet, und wer sein Passwort kennt, kann danach eine neue App einrichten. Vergewissern Sie sich, dass die Bitte von diesem Benutzer stammt.',
+    'Сеансы пользователя завершатся, и любой, кто знает его пароль, сможет настроить новое приложение. Убедитесь, что просьба исходит от самого пользователя.',
+  ],
+  totpReset: ['The authenticator app was reset.', 'Die Authenticator-App wurde zurückgesetzt.', 'Аутентификатор сброшен.'],
   usersChanged: [(count: number) => `Users changed: ${count}.`, (count: number) => `Geänderte Benutzer: ${count}.`, (count: number) => `Изменено пользователей: ${count}.`],
 });

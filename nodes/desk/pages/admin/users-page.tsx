@@ -1,7 +1,7 @@
 // The Users section: Agent documents, and the login passwords that are stored outside them.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { ApiError, rpc } from '../api/client.ts';
+import { ApiError, can, rpc } from '../api/client.ts';
 import type { DocumentEditor } from '../config/document-editor.tsx';
 import { loadDocuments } from '../config/documents.ts';
 import { InputFrame } from '../config/editor-parts.tsx';
@@ -12,7 +12,8 @@ import { showResetPasswordDialog } from '../passwords/password-dialogs.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { replaceRoute, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
-import { errorMessage, showError } from '../ui/errors.tsx';
+import { confirmAction } from '../ui/dialog.tsx';
+import { errorMessage, showError, showToast, withErrorToast } from '../ui/errors.tsx';
 import { formatDateTime } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { MenuButton } from '../ui/menu.tsx';
@@ -57,9 +58,18 @@ function useAccount({ stored, isDirty, query }: DocumentEditor): { actions?: VNo
   }
 
   const invite = (linkOnly: boolean): Promise<void> => inviteUsers([{ name, title }], linkOnly).then(status.reload);
+  async function reset(method: 'Users/UnlinkSso' | 'Users/ResetTotp', action: string, text: string, result: string): Promise<void> {
+    if (!await confirmAction({ title: `${action}: ${title ?? name}`, text, action, danger: true })) return;
+    if (await withErrorToast(() => rpc(method, { name }))) showToast(result);
+    status.reload();
+  }
   const items = [
     { label: users.invite, onSelect: () => invite(false) },
     { label: users.createLink, onSelect: () => invite(true) },
+    Boolean(status.data?.has_sso_account) && can(session, 'Users/UnlinkSso') && {
+      label: users.unlinkSso, onSelect: () => reset('Users/UnlinkSso', users.unlinkSso, users.unlinkSsoEffect, users.ssoUnlinked),
+    },
+    Boolean(status.data?.totp_enrolled_at_ms) && { label: users.resetTotp, onSelect: () => reset('Users/ResetTotp', users.resetTotp, users.resetTotpEffect, users.totpReset) },
     name !== session.name && { label: users.deactivate, danger: true, onSelect: changeStatus },
   ];
   const { link_expires_at_ms: expiryMs = 0, login_password_set_at_ms: passwordSetMs = 0 } = status.data ?? {};

@@ -27,6 +27,19 @@ export function setBearerToken(token: string): void {
   bearerToken = token;
 }
 
+/** True while `asExport` starts a request. */
+let isExport = false;
+
+/** Has the audit log record a request as an export. `start` must send the request before it waits for anything. */
+export function asExport<T>(start: () => Promise<T>): Promise<T> {
+  isExport = true;
+  try {
+    return start();
+  } finally {
+    isExport = false;
+  }
+}
+
 /** Returns whether the user's role may call a method. The nodes make the actual decision; this only hides what would be refused. */
 export function can(session: Session, method: keyof typeof METHOD_ROLES): boolean {
   return METHOD_ROLES[method].split(' ').includes(session.role);
@@ -41,7 +54,7 @@ export function openSocket(path: string): WebSocket {
 
 /** Like `fetch`, but every failure is an `ApiError`. */
 export async function send(path: string, options: RequestInit & { headers?: Record<string, string> } = {}): Promise<Response> {
-  const headers = { ...options.headers, ...(bearerToken && { authorization: `Bearer ${bearerToken}` }) };
+  const headers = { ...options.headers, ...(bearerToken && { authorization: `Bearer ${bearerToken}` }), ...(isExport && { 'cordboard-export': '1' }) };
   // The response to a bearer token must not change the session cookie of the desk in another tab.
   const response = await fetch(path, { ...options, headers, ...(bearerToken && { credentials: 'omit' }) }).catch(connectionLost);
   if (response.ok) return response;

@@ -24,3 +24,8 @@ export function hasPlanning(session: Session): boolean {
 export function hasTelephonySettings(session: Session): boolean {
   return session.cluster_version >= 16;
 }
+
+/** Returns whether the cluster has login policies, authenticator apps and the access review. All need cluster version 16. */
+export function hasLoginPolicies(session: Session): boolean {
+  return session.cluster_version >= 16;
+}

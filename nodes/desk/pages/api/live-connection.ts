@@ -1,5 +1,6 @@
 // The WebSocket for live updates. It reconnects at random times, so that the tabs of a failed desk server do not all return at once.
-import { ApiError, openSocket, rpc } from './client.ts';
+import { ApiError, openSocket } from './client.ts';
+import { loadSession } from './session-activity.ts';
 import type { DeskUpdate, ViewUpdate } from './types.ts';
 
 /** A message from the desk server. Both lists are empty in a heartbeat. */
@@ -128,7 +129,7 @@ export class LiveConnection {
   async #checkSession(): Promise<void> {
     const generation = this.#generation;
     try {
-      await rpc('Desk/GetSession');
+      await loadSession();
     } catch (error) {
       if (error instanceof ApiError && error.code === 'Unauthenticated' && generation === this.#generation) this.handlers.onSessionEnded();
     }

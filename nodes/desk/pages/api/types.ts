@@ -43,6 +43,7 @@ export interface Methods {
   'Alerts/GetAlertSettings': [GetAlertSettingsRequest, AlertSettingsReply];
   'Alerts/SetAlertSettings': [SetAlertSettingsRequest, AlertSettingsReply];
   'AuditLog/ListAuditEntries': [ListAuditEntriesRequest, AuditEntryList];
+  'AuditLog/ListStoredAuditRecords': [ListStoredAuditRecordsRequest, StoredAuditRecordList];
   'Calls/PlaceCall': [PlaceCallRequest, PlacedCall];
   'Campaigns/ListCampaigns': [ListCampaignsRequest, CampaignList];
   'Campaigns/GetCampaign': [GetCampaignRequest, CampaignInfo];
@@ -190,6 +191,11 @@ export interface Methods {
   'Users/InviteUser': [InviteUserRequest, Invitation];
   'Users/DeactivateUser': [UserStatusRequest, ApplyReply];
   'Users/ReactivateUser': [UserStatusRequest, ApplyReply];
+  'Users/ListAccess': [ListAccessRequest, AccessList];
+  'Users/ResetTotp': [ResetTotpRequest, ResetTotpReply];
+  'Users/SetSsoSecret': [SetSsoSecretRequest, SsoSecretSet];
+  'Users/TestSso': [TestSsoRequest, SsoTestResult];
+  'Users/UnlinkSso': [UnlinkSsoRequest, UnlinkSsoReply];
   'Users/RequestPasswordReset': [PasswordResetRequest, PasswordResetReply];
   'Users/GetPasswordLink': [GetPasswordLinkRequest, PasswordLinkUser];
   'Users/UsePasswordLink': [UsePasswordLinkRequest, PasswordLinkUser];
@@ -215,6 +221,32 @@ export interface StreamingMethods {
 }
 
 export type AcceptConversation = { [key: string]: never };
+
+export interface AccessEntry {
+  kind: AccessKind;
+  name: string;
+  title: string;
+  status: AccessStatus;
+  role: string;
+  supervised_teams: string[];
+  scopes: string[];
+  login_methods: string[];
+  is_provisioned: boolean;
+  is_emergency_account: boolean;
+  last_active_at_ms: number;
+  created_by: string;
+  creator_has_left: boolean;
+  expires_at_ms: number;
+  refused_action: string;
+}
+
+export type AccessKind = 'ACCESS_KIND_UNSPECIFIED' | 'ACCESS_KIND_USER' | 'ACCESS_KIND_API_TOKEN' | 'ACCESS_KIND_WALLBOARD_LINK';
+
+export interface AccessList {
+  entries: AccessEntry[];
+}
+
+export type AccessStatus = 'ACCESS_STATUS_UNSPECIFIED' | 'ACCESS_STATUS_ACTIVE' | 'ACCESS_STATUS_DEACTIVATED' | 'ACCESS_STATUS_DELETED' | 'ACCESS_STATUS_EXPIRED';
 
 export interface ActOnCallRequest {
   pull?: PullCall;
@@ -643,6 +675,20 @@ export interface AuditEntryList {
   entries: AuditEntry[];
   next_page_token: string;
   searched_since_ms: number;
+}
+
+export interface AuditLine {
+  number: number;
+  at_ms: number;
+  who: string;
+  role: string;
+  method: string;
+  subject: string;
+  outcome: string;
+  of: number;
+  from: string;
+  before: string;
+  hash: string;
 }
 
 export interface AuditRecord {
@@ -1193,6 +1239,8 @@ export interface Centre {
   language: string;
   messages_days: number;
   log_in?: Provider;
+  login_policy?: LoginPolicy;
+  audit_retention_days: number;
   scim_access: ScimAccess;
   public_url: string;
   embed_origins: string[];
@@ -2370,6 +2418,7 @@ export interface DocumentList {
   version: number;
   yaml: string;
   documents: Document[];
+  deleted_agents: string[];
 }
 
 export interface DraftDocument {
@@ -3099,7 +3148,9 @@ export interface GetRecordingTranscriptRequest {
   id: number;
 }
 
-export type GetSessionRequest = { [key: string]: never };
+export interface GetSessionRequest {
+  idle_seconds: number;
+}
 
 export interface GetSmsRequest {
   id: number;
@@ -3393,6 +3444,8 @@ export interface LegalHoldList {
   holds: ScopedLegalHold[];
 }
 
+export type ListAccessRequest = { [key: string]: never };
+
 export interface ListAdherenceDeviationsRequest {
   team: string;
   grace_seconds?: number;
@@ -3682,6 +3735,10 @@ export interface ListSmsRequest {
 
 export type ListSmsTemplatesRequest = { [key: string]: never };
 
+export interface ListStoredAuditRecordsRequest {
+  page_token: string;
+}
+
 export type ListTokensRequest = { [key: string]: never };
 
 export interface ListVersionsRequest {
@@ -3738,16 +3795,29 @@ export interface LogInAgent {
 export interface LogInList {
   providers: ProviderInfo[];
   embed_origins: string[];
+  requires_sso: boolean;
 }
 
 export interface LogInRequest {
   name: string;
   password: string;
   tenant: string;
+  totp_code: string;
+  new_totp_seed: string;
 }
 
 export interface LogOutAgent {
   agent: string;
+}
+
+export interface LoginPolicy {
+  require_sso: boolean;
+  emergency_accounts: string[];
+  require_totp: boolean;
+  allow_sip_passwords: boolean;
+  allow_common_passwords: boolean;
+  idle_timeout_minutes: number;
+  session_hours_max: number;
 }
 
 export interface LoseGateway {
@@ -4031,6 +4101,8 @@ export interface PasswordStatus {
   login_password_set_at_ms: number;
   has_sip_password: boolean;
   link_expires_at_ms: number;
+  totp_enrolled_at_ms: number;
+  has_sso_account: boolean;
 }
 
 export interface PerformanceReport {
@@ -4786,6 +4858,12 @@ export interface ResetSsoRequest {
   name: string;
 }
 
+export type ResetTotpReply = { [key: string]: never };
+
+export interface ResetTotpRequest {
+  name: string;
+}
+
 export interface ResolveDigits {
   call: number | string;
   digit?: RevealedDigit;
@@ -5004,6 +5082,7 @@ export interface ScimRecord {
   groups: string[];
   team_from_groups: boolean;
   role_from_groups: boolean;
+  refused_action: string;
 }
 
 export interface ScopedLegalHold {
@@ -5183,6 +5262,9 @@ export interface Session {
   has_sms_provider: boolean;
   needs_setup: boolean;
   at_ms: number;
+  idle_timeout_minutes: number;
+  ends_at_ms: number;
+  challenge?: TotpChallenge;
 }
 
 export type SessionsEnded = { [key: string]: never };
@@ -5256,6 +5338,10 @@ export interface SetPasswordRequest {
   name: string;
   password: string;
   clear: boolean;
+}
+
+export interface SetSsoSecretRequest {
+  secret: string;
 }
 
 export interface SetTypingRequest {
@@ -5596,6 +5682,14 @@ export type SpokenAs = 'SPOKEN_AS_UNSPECIFIED' | 'SPOKEN_AS_NUMBER' | 'SPOKEN_AS
 
 export type Srtp = 'SRTP_UNSPECIFIED' | 'SRTP_WITH_TLS' | 'SRTP_NO' | 'SRTP_OFFERED' | 'SRTP_REQUIRED';
 
+export interface SsoSecretSet {
+  name: string;
+}
+
+export interface SsoTestResult {
+  authorization_endpoint: string;
+}
+
 export interface StaffingAssumptions {
   service_level_goal_percent: number;
   service_level_seconds: number;
@@ -5746,6 +5840,18 @@ export interface StoredAudioFile {
   length_ms: number;
 }
 
+export interface StoredAuditRecord {
+  line?: AuditLine;
+  has_predecessor: boolean;
+}
+
+export interface StoredAuditRecordList {
+  records: StoredAuditRecord[];
+  next_page_token: string;
+  expired_before_ms: number;
+  is_available: boolean;
+}
+
 export type Strategy = 'STRATEGY_UNSPECIFIED' | 'STRATEGY_LONGEST_IDLE' | 'STRATEGY_ROUND_ROBIN' | 'STRATEGY_LINEAR' | 'STRATEGY_FEWEST_CALLS' | 'STRATEGY_LEAST_TALK' | 'STRATEGY_LEAST_OCCUPIED' | 'STRATEGY_MOST_SKILLED' | 'STRATEGY_RANDOM' | 'STRATEGY_WEIGHTED_RANDOM' | 'STRATEGY_RING_ALL' | 'STRATEGY_PROGRESSIVE' | 'STRATEGY_EXTERNAL';
 
 export interface StreamRecordsRequest {
@@ -5853,6 +5959,8 @@ export interface TestFlowRequest {
   forwarded_from: string;
 }
 
+export type TestSsoRequest = { [key: string]: never };
+
 export interface TestWebhookRequest {
   name: string;
 }
@@ -5887,6 +5995,11 @@ export interface TokenInfo {
 
 export interface TokenList {
   tokens: TokenInfo[];
+}
+
+export interface TotpChallenge {
+  new_seed: string;
+  new_seed_uri: string;
 }
 
 export interface Transcript {
@@ -5997,6 +6110,13 @@ export interface TrunkRegistration {
 }
 
 export type TrunkTransfer = 'TRUNK_TRANSFER_UNSPECIFIED' | 'TRUNK_TRANSFER_BRIDGE' | 'TRUNK_TRANSFER_REFER';
+
+export type UnlinkSsoReply = { [key: string]: never };
+
+export interface UnlinkSsoRequest {
+  name: string;
+  all: boolean;
+}
 
 export interface UnmatchedSpeechReport {
   rows: UnmatchedSpeechRow[];

@@ -1,6 +1,6 @@
 // The Audit log section: who did what in this tenant, searched and paged on the server.
 import type { VNode } from 'preact';
-import { rpc } from '../api/client.ts';
+import { asExport, rpc } from '../api/client.ts';
 import type { AuditEntry, ListAuditEntriesRequest } from '../api/types.ts';
 import { valueLabel } from '../config/labels.ts';
 import { filterErrors, readDate } from '../contacts/contact-filters.ts';
@@ -27,7 +27,13 @@ type Filters = Record<'search' | 'user' | 'area' | 'result' | 'from' | 'to', str
 /** How the methods of each area start. */
 const AREA_METHODS: Record<keyof typeof areaTitles, string[]> = {
   configuration: ['Admin.Apply', 'Admin.Delete', 'Admin.RestoreVersion', 'FlowDrafts.', 'Alerts.', 'Preferences.', 'Webhooks.', 'Secrets.'],
+  logins: ['Desk.LogIn', 'Desk.EndSession', 'Desk.CreateEmbedSession'],
+  roles: ['Users.ChangeAccess'],
   access: ['Users.', 'Scim.', 'Tokens.', 'Desk.EndSession', 'Desk.CreateEmbedSession', 'Desk.ResetSso', 'Desk.ChangePassword', 'Desk.SetPassword', 'Desk.SetScreen'],
+  searches: [
+    'History.', 'Recordings.ListRecordings', 'Transcripts.SearchTranscripts', 'Conversations.SearchConversations', 'Quality.ListEvaluations', 'Sms.ListSms',
+    'Campaigns.List', 'Shifts.ListShifts', 'Shifts.GetAdherenceReport', 'AuditLog.List', 'Users.ListAccess',
+  ],
   recordings: ['Recording', 'Retention.', 'Transcripts.', 'Erasure.', 'Messages.'],
   monitoring: ['Admin.MonitorCall', 'Admin.FollowAgent', 'Admin.StopMonitoring', 'Monitoring.'],
   calls: ['Admin.ChangeAgent', 'Admin.ActOnCall', 'Admin.HangUpCall', 'Admin.Switch', 'Agents.', 'Staffing.', 'Desk.SetNotice'],
@@ -35,7 +41,7 @@ const AREA_METHODS: Record<keyof typeof areaTitles, string[]> = {
   campaigns: ['Campaigns.', 'Sms.'],
   quality: ['Quality.'],
   planning: ['Forecasts.', 'Shifts.'],
-  system: ['Cluster.', 'Backup.', 'HistoryDatabase.', 'Steward.', 'Admin.DrainGateway', 'Admin.AddStatistics', 'Admin.ResendReport'],
+  system: ['AuditLog.Expire', 'Cluster.', 'Backup.', 'HistoryDatabase.', 'Steward.', 'Admin.DrainGateway', 'Admin.AddStatistics', 'Admin.ResendReport'],
 };
 
 const FIELDS: FilterField[] = [
@@ -102,9 +108,12 @@ function roleOf({ role }: AuditEntry): string {
   return role === 'none' ? '' : valueLabel('role', role);
 }
 
-function actionOf({ method }: AuditEntry): string {
+function actionOf({ method, subject }: AuditEntry): string {
+  // A search and an export use the same method.
+  if (subject.startsWith('export ')) return t.exportData;
   if (Object.hasOwn(actionLabels, method)) return labelOf(actionLabels, method);
-  const [area] = Object.entries(AREA_METHODS).find(([, starts]) => starts.some((start) => method.startsWith(start))) ?? [];
+  if (subject.startsWith('search ')) return t.searchData;
+  const [area] = Object.entries(AREA_METHODS).filter(([id]) => id !== 'searches').find(([, starts]) => starts.some((start) => method.startsWith(start))) ?? [];
   return area ? `${labelOf(areaTitles, area)} (${method})` : method;
 }
 
@@ -138,7 +147,7 @@ async function exportEntries(filters: Filters): Promise<Sheet> {
   const rows: Cell[][] = [cells.map(([title]) => title)];
   let token = '';
   do {
-    const page = await rpc('AuditLog/ListAuditEntries', { ...requestOf(filters), page_size: EXPORT_PAGE_SIZE, page_token: token });
+    const page = await asExport(() => rpc('AuditLog/ListAuditEntries', { ...requestOf(filters), page_size: EXPORT_PAGE_SIZE, page_token: token }));
     rows.push(...page.entries.map((entry) => cells.map(([, cell]) => cell(entry))));
     token = page.next_page_token;
   } while (token && rows.length <= EXPORT_ROWS_MAX);

@@ -1,7 +1,7 @@
 // A list that the server returns one page at a time, with its filters and its export as a spreadsheet.
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { ApiError } from '../api/client.ts';
+import { ApiError, asExport } from '../api/client.ts';
 import { PAGE_SIZE, Pager, usePaging } from '../contacts/paging.tsx';
 import { loadPages } from '../reports/history.tsx';
 import { Button } from '../ui/button.tsx';
@@ -40,7 +40,7 @@ export function PagedTable<Row>({ label, search, loadPage, rowKey, columns, acti
   const token = paging.tokens.at(-1) ?? '';
   const query = useQuery(() => loadPage({ page_size: PAGE_SIZE, page_token: token }), [search, token]);
   async function exportAll(): Promise<Sheet> {
-    const { rows, hasMore } = await loadPages((next) => loadPage({ page_size: EXPORT_PAGE_SIZE, page_token: next }), EXPORT_ROWS_MAX);
+    const { rows, hasMore } = await loadPages((next) => asExport(() => loadPage({ page_size: EXPORT_PAGE_SIZE, page_token: next })), EXPORT_ROWS_MAX);
     if (hasMore) throw new ApiError('OutOfRange', t.tooManyRows(formatNumber(EXPORT_ROWS_MAX)));
     return toSheet(rows);
   }

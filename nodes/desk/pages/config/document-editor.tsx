@@ -13,7 +13,7 @@ import { ATTEMPTS_MAX, applyDocuments, isStale, loadDocument } from './documents
 import { confirmNumber, confirmTitle } from './duplicates.ts';
 import { merge } from './merge.ts';
 import { t } from './messages.ts';
-import { fieldErrorsOf, isNameOfOtherTenant } from './server-errors.ts';
+import { fieldErrorsOf, isNameReserved } from './server-errors.ts';
 import { validateDocument, type FieldErrors } from './validation.ts';
 import { isEqual, type ConfigDocument, type ConfigMapping } from './values.ts';
 
@@ -216,14 +216,14 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
 
 /**
  * Validates a draft on the server. Applying replaces a document of the same name, which must not happen to a user who means to add one. So a
- * derived identifier gets a suffix until it is free. Only the server can tell, because some kinds have names that are unique across tenants.
+ * derived identifier gets a suffix until it is free. Only the server can tell, because it knows the names of other tenants and of deleted users.
  */
 async function dryRunWithFreeName(draft: ConfigDocument, related: ConfigDocument[], isNew: boolean): Promise<[ApplyReply, sent: ConfigDocument, isTaken: boolean]> {
   for (const taken: string[] = []; ;) {
     const sent = withIdentifiers(draft, taken);
     const reply = await applyDocuments([sent, ...related], { dryRun: true });
     const isCreated = reply.changes.some((change) => change.kind === sent.kind && change.action === 'created');
-    const isTaken = isNew && (reply.errors.length ? reply.errors.some(isNameOfOtherTenant) : !isCreated);
+    const isTaken = isNew && (reply.errors.length ? reply.errors.some(isNameReserved) : !isCreated);
     if (!isTaken || draft.name || taken.push(sent.name) === DERIVED_NAMES_MAX) return [reply, sent, isTaken];
   }
 }

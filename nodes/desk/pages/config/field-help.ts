@@ -77,6 +77,51 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Alle Mitglieder erhalten diese Rolle. Ein Benutzer in mehreren Gruppen erhält die mit den meisten Rechten.',
     'Эту роль получают все участники. Пользователь из нескольких групп получает роль с наибольшими правами.',
   ],
+  'centre.login_policy': [
+    'Any policy keeps SIP passwords from logging in, refuses common passwords, and ends the passwords of users who leave. Sessions that break a new rule end when you save, but calls continue. Only an admin can change it.',
+    'Jede Richtlinie verhindert die Anmeldung mit SIP-Passwörtern, lehnt häufige Passwörter ab und löscht die Passwörter ausgeschiedener Benutzer. Sitzungen, die gegen eine neue Regel verstoßen, enden beim Speichern; Gespräche bleiben bestehen. Nur Administratoren können dies ändern.',
+    'Любые правила запрещают вход с паролем SIP, отклоняют распространённые пароли и отменяют пароли ушедших сотрудников. Сеансы, нарушающие новое правило, завершатся при сохранении, но разговоры продолжатся. Меняет только администратор.',
+  ],
+  require_sso: [
+    'Passwords no longer log in, so nobody can bypass your identity provider’s checks.',
+    'Passwörter gelten nicht mehr für die Anmeldung, sodass niemand die Prüfungen Ihres Identitätsanbieters umgehen kann.',
+    'Вход по паролю отключается, поэтому обойти проверки провайдера учётных записей нельзя.',
+  ],
+  emergency_accounts: [
+    'The logins of the users who may still use a password, for example while the provider is down. SCIM cannot deactivate them.',
+    'Die Logins der Benutzer, die weiterhin ein Passwort verwenden dürfen, etwa bei einem Ausfall des Anbieters. SCIM kann sie nicht deaktivieren.',
+    'Логины пользователей, которым разрешён вход по паролю, например при сбое провайдера. SCIM не может их деактивировать.',
+  ],
+  require_totp: [
+    'Asks for a code (TOTP) after the password, so a stolen password is not enough. Users who logged in with a password, including you, are logged out and then set up the app.',
+    'Fragt nach dem Passwort einen Code (TOTP) ab, sodass ein gestohlenes Passwort nicht genügt. Wer sich mit einem Passwort angemeldet hat, auch Sie, wird abgemeldet und richtet dann die App ein.',
+    'После пароля запрашивается код (TOTP), поэтому украденного пароля недостаточно. Все, кто вошёл по паролю, включая вас, выйдут из системы и затем настроят приложение.',
+  ],
+  allow_sip_passwords: [
+    'For users who have no login password yet. Turn it off once you have invited them, because SIP passwords are often short and stored in phones.',
+    'Für Benutzer, die noch kein Anmeldepasswort haben. Schalten Sie dies nach deren Einladung aus, denn SIP-Passwörter sind oft kurz und in Telefonen gespeichert.',
+    'Для пользователей, у которых ещё нет пароля для входа. Выключите после их приглашения: пароли SIP часто короткие и хранятся в телефонах.',
+  ],
+  allow_common_passwords: [
+    'Not recommended, because attackers try these passwords first.',
+    'Nicht empfohlen, denn Angreifer probieren diese Passwörter zuerst.',
+    'Не рекомендуется: злоумышленники пробуют такие пароли первыми.',
+  ],
+  idle_timeout_minutes: [
+    'Protects an unattended computer. A call, wrap-up, an open conversation and being ready in the browser phone count as activity. If empty, an open page stays logged in.',
+    'Schützt einen unbeaufsichtigten Computer. Gespräche, Nachbearbeitung, offene Konversationen und die Bereitschaft im Browser-Telefon gelten als Aktivität. Ohne Wert bleibt eine offene Seite angemeldet.',
+    'Защищает оставленный без присмотра компьютер. Разговор, постобработка, открытый диалог и готовность в веб-телефоне считаются активностью. Если не задано, открытая страница сохраняет сеанс.',
+  ],
+  session_hours_max: [
+    'After this time, even an active user must log in again. Choose more than your longest shift. A call in progress continues.',
+    'Nach dieser Zeit muss sich auch ein aktiver Benutzer erneut anmelden. Wählen Sie mehr als Ihre längste Schicht. Ein laufendes Gespräch bleibt bestehen.',
+    'По истечении этого времени даже активный пользователь должен войти снова. Выберите больше самой длинной смены. Текущий разговор продолжится.',
+  ],
+  'centre.audit_retention_days': [
+    'Older entries of all tenants are deleted for good. Auditors often ask for at least a year. If empty, entries are kept forever. Only an admin can change it.',
+    'Ältere Einträge aller Mandanten werden endgültig gelöscht. Prüfer verlangen oft mindestens ein Jahr. Ohne Wert bleiben die Einträge unbegrenzt erhalten. Nur Administratoren können dies ändern.',
+    'Более старые записи всех арендаторов удаляются безвозвратно. Аудиторы часто требуют не меньше года. Если не задано, записи хранятся бессрочно. Меняет только администратор.',
+  ],
   'centre.scim_access': [
     'Whoever has the SCIM token can take over the accounts that SCIM manages. A role that comes from a group does not protect its user.',
     'Wer das SCIM-Token hat, kann die von SCIM verwalteten Konten übernehmen. Eine Rolle aus einer Gruppe schützt ihren Benutzer nicht.',

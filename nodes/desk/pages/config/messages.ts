@@ -108,6 +108,16 @@ export const t = defineMessages({
     (code: string) => `Der Ablauf wählt die Sprache „${code}“, die dieser Ansage fehlt.`,
     (code: string) => `Сценарий выбирает язык «${code}», которого нет у этого аудиоролика.`,
   ],
+  nameOfDeletedUser: [
+    'This login and its history belong to a deleted user. Choose another one, or reactivate the same person in the access review.',
+    'Dieser Login und sein Verlauf gehören einem gelöschten Benutzer. Wählen Sie einen anderen, oder reaktivieren Sie dieselbe Person in der Zugriffsprüfung.',
+    'Этот логин и его история принадлежат удалённому пользователю. Выберите другой или активируйте того же человека в разделе «Проверка доступа».',
+  ],
+  leftBehind: [
+    (list: string) => `This user created the following, which stays valid until you revoke it: ${list}.`,
+    (list: string) => `Dieser Benutzer hat Folgendes erstellt, das bis zum Widerruf gültig bleibt: ${list}.`,
+    (list: string) => `Этот пользователь создал следующее, и оно действует, пока вы его не отзовёте: ${list}.`,
+  ],
   staysDeactivated: [
     'The user stays deactivated. To reactivate them, open the user in Users.',
     'Der Benutzer bleibt deaktiviert. Öffnen Sie ihn unter „Benutzer“, um ihn zu reaktivieren.',

@@ -209,6 +209,7 @@ export const VALUE_LABELS: Record<string, Translations> = {
   'alert.raised': ['Alert raised', 'Alarm ausgelöst', 'Оповещение создано'],
   'alert.escalated': ['Alert became critical', 'Alarm wurde kritisch', 'Оповещение стало критическим'],
   'alert.resolved': ['Alert resolved', 'Alarm beendet', 'Оповещение снято'],
+  'audit.recorded': ['Audit log entry written', 'Audit-Eintrag geschrieben', 'Новая запись в журнале аудита'],
 
   'shrove-monday': ['Shrove Monday', 'Rosenmontag', 'Розенмонтаг'],
   'ash-wednesday': ['Ash Wednesday', 'Aschermittwoch', 'Пепельная среда'],

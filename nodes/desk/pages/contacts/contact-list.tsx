@@ -1,7 +1,7 @@
 // Searches the contacts in the history database, and exports them.
 import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import { can, rpc } from '../api/client.ts';
+import { asExport, can, rpc } from '../api/client.ts';
 import { allQueueTitles } from '../api/session-queues.ts';
 import type { ContactRecord } from '../api/types.ts';
 import { ChannelIcon, channelLabels } from '../conversations/channels.tsx';
@@ -195,7 +195,7 @@ async function exportContacts(filters: Filters, names: Names): Promise<Sheet> {
   const rows: Cell[][] = [cells.map(([title]) => title)];
   let token = '';
   do {
-    const page = await rpc('History/SearchContacts', { ...searchRequest(filters), include_notes: true, page_size: EXPORT_PAGE_SIZE, page_token: token });
+    const page = await asExport(() => rpc('History/SearchContacts', { ...searchRequest(filters), include_notes: true, page_size: EXPORT_PAGE_SIZE, page_token: token }));
     rows.push(...await names.complete(() => page.contacts.map((contact) => cells.map(([, cell]) => cell(contact)))));
     token = page.next_page_token;
   } while (token && rows.length <= EXPORT_ROWS_MAX);

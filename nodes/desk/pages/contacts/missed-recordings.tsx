@@ -1,6 +1,6 @@
 // The report of the calls that should have been recorded and were not.
 import type { VNode } from 'preact';
-import { rpc } from '../api/client.ts';
+import { asExport, rpc } from '../api/client.ts';
 import type { ListMissedRecordingsRequest, MissedRecording } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -111,7 +111,7 @@ async function exportCalls(filters: MissedFilters, names: Names, zone: string): 
   const rows: Cell[][] = [cells.map(([title]) => title)];
   let token = '';
   do {
-    const page = await rpc('History/ListMissedRecordings', { ...requestOf(filters), page_size: EXPORT_PAGE_SIZE, page_token: token });
+    const page = await asExport(() => rpc('History/ListMissedRecordings', { ...requestOf(filters), page_size: EXPORT_PAGE_SIZE, page_token: token }));
     rows.push(...await names.complete(() => page.calls.map((call) => cells.map(([, cell]) => cell(call)))));
     token = page.next_page_token;
   } while (token && rows.length <= EXPORT_ROWS_MAX);

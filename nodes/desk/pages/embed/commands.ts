@@ -16,7 +16,8 @@ function fail(code: 'InvalidArgument' | 'FailedPrecondition', message: string): 
   throw new ApiError(code, message);
 }
 
-export function commandsOf(app: App): Commands {
+/** Returns the methods that need a logged-in agent. */
+export function commandsOf(app: App): Omit<Commands, 'logOut'> {
   const { session, live, phone } = app;
   const agent = (): DeskAgent => live.agents.get(session.name) ?? fail('FailedPrecondition', 'the agent is not known to the contact centre yet; try again');
   const currentCall = (): DeskCall => callsOf(session.name, live)[0] ?? fail('FailedPrecondition', 'the agent has no call');

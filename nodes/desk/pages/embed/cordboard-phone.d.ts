@@ -3,6 +3,8 @@
 export interface PhoneOptions {
   /** The tenant whose agents log in. The default is `main`. */
   tenant?: string;
+  /** The name or the `login_name` of the agent who is logged in to your application. The phone then refuses the session of any other user. */
+  user?: string;
 }
 
 export interface Agent {
@@ -100,6 +102,8 @@ export class CordboardPhone {
   setVariables(variables: Record<string, string>): Promise<void>;
   /** Sets the disposition and the note of a call. The default is the agent's current or latest call. */
   setDisposition(disposition: string, options?: { note?: string, callId?: string }): Promise<void>;
+  /** Logs the agent out of the queues, and ends the login of the phone and the desk in this browser. A call in progress continues. */
+  logOut(): Promise<void>;
   /** Removes the frame. A call continues as it does after a page load, if a new phone is created in time. */
   destroy(): void;
 }

@@ -14,6 +14,7 @@ import { ContinuingCall } from '../shell/continuing-call.tsx';
 import { logOut } from '../shell/log-out.ts';
 import { useLoginLifetime, type LoginProps } from '../shell/login-lifetime.ts';
 import { t as shellTexts } from '../shell/messages.ts';
+import { SessionWarning } from '../shell/session-warning.tsx';
 import { Button } from '../ui/button.tsx';
 import { showError, withErrorToast } from '../ui/errors.tsx';
 import { formatTimeWithSeconds } from '../ui/format.ts';
@@ -26,7 +27,10 @@ import { EmbedLogin } from './login.ts';
 import { t } from './messages.ts';
 
 export function EmbeddedPhone({ host }: { host: HostConnection }): VNode {
-  const [[login, api]] = useState(() => [new EmbedLogin(host), new HostApi(host)] as const);
+  const [[login, api]] = useState(() => {
+    const embedLogin = new EmbedLogin(host);
+    return [embedLogin, new HostApi(host, embedLogin)] as const;
+  });
   useChanges(login);
   const { session } = login;
   useLayoutEffect(() => {
@@ -44,7 +48,7 @@ export function EmbeddedPhone({ host }: { host: HostConnection }): VNode {
 }
 
 function LoginButton({ login }: { login: EmbedLogin }): VNode {
-  return <Button variant="primary" onClick={() => login.openPopup() || showError(t.popupBlocked)}>{shellTexts.logIn}</Button>;
+  return <Button variant="primary" onClick={() => login.openPopup() || showError(shellTexts.popupBlocked)}>{shellTexts.logIn}</Button>;
 }
 
 function LoggedInPhone({ login, api, ...props }: LoginProps & { login: EmbedLogin, api: HostApi }): VNode {
@@ -86,6 +90,7 @@ function AgentCards({ onLoggedOut }: { onLoggedOut: () => void }): VNode {
     <>
       <header><h1>{title || name}</h1><Button icon="power" variant="plain" label={shellTexts.logOut} onClick={() => logOut(app, onLoggedOut)} /></header>
       {!live.isFresh && live.updatedAtMs > 0 && <p class="banner" role="alert">{shellTexts.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</p>}
+      <SessionWarning />
       {needsAttention && <PhoneStatus />}
       {directory.handover && <Directory agent={agent} {...directory} />}
       {agent && calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}

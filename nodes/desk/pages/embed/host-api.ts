@@ -1,11 +1,14 @@
 // Passes the host's commands to the logged-in agent's phone, and sends the host its state and call events.
 import { callsOf, customerOf, isDiallingFor, isOutgoing, isRingingFor, otherParty } from '../agent/call-details.ts';
-import { ApiError } from '../api/client.ts';
+import { ApiError, rpc } from '../api/client.ts';
+import { noteActivity } from '../api/session-activity.ts';
 import type { DeskAgent, DeskCall } from '../api/types.ts';
 import type { App } from '../shell/app-context.ts';
+import { endSession } from '../shell/log-out.ts';
 import { commandsOf } from './commands.ts';
 import type { Call, PhoneState } from './cordboard-phone.d.ts';
 import type { HostConnection } from './host-connection.ts';
+import type { EmbedLogin } from './login.ts';
 import type { Commands } from './protocol.ts';
 
 const LOGGED_OUT: PhoneState = { agent: null, phone: 'off', muted: false, calls: [] };
@@ -30,7 +33,8 @@ export class HostApi {
   #inviteWait: AbortSignal | undefined;
   readonly #started = Promise.withResolvers<void>();
 
-  constructor(private readonly host: HostConnection) {
+  constructor(private readonly host: HostConnection, private readonly login: EmbedLogin) {
+    host.on('gesture', noteActivity);
     host.on('gesture', () => this.#app?.phone?.autoplayBlocked && this.#app.phone.enableAudio());
     host.on('command', ({ id, name, values }) => this.#execute(name, values).then(
       (value) => host.post({ type: 'result', id, value }),
@@ -50,12 +54,29 @@ export class HostApi {
 
   async #execute(name: keyof Commands, values: unknown[]): Promise<unknown> {
     await Promise.race([this.#started.promise, new Promise((resolve) => setTimeout(resolve, STARTUP_TIMEOUT_MS))]);
+    if (name === 'logOut') return this.#logOut();
     if (!this.#sentState) throw new ApiError('Unavailable', '');
     if (name === 'hangUp' && this.#lockedPhone?.call) return this.#lockedPhone.hangUp();
     if (!this.#app) throw new ApiError('Unauthenticated', 'no agent is logged in; log in with the button in the phone');
     const commands = commandsOf(this.#app);
     if (!Object.hasOwn(commands, name)) throw new ApiError('Unimplemented', 'the phone has no such method');
     return Reflect.apply(commands[name], commands, values);
+  }
+
+  /** The phone forgets its login even if the server cannot be told. A call in progress continues, as after any end of a session. */
+  async #logOut(): Promise<void> {
+    const app = this.#app;
+    if (app === null) return;
+    try {
+      await (app ? endSession(app) : rpc('Desk/EndSession'));
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === 'Unauthenticated')) throw error;
+    } finally {
+      this.login.forgetToken();
+      if (app) app.live.end();
+      else this.login.end();
+      this.setApp(null, app?.phone);
+    }
   }
 
   #publish(): void {

@@ -42,10 +42,10 @@ export class CordboardPhone implements Api.CordboardPhone {
   #port: MessagePort | undefined;
   #loadTimer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(container: Element, { tenant = 'main' }: Api.PhoneOptions = {}) {
+  constructor(container: Element, { tenant = 'main', user }: Api.PhoneOptions = {}) {
     if (!isSecureContext) throw new PhoneError('FailedPrecondition', 'the phone cannot be embedded in an insecure page; serve the page over HTTPS');
     this.#container = container;
-    this.#url = `${DESK_ORIGIN}/embed?${new URLSearchParams({ tenant })}`;
+    this.#url = `${DESK_ORIGIN}/embed?${new URLSearchParams({ tenant, ...user && { user } })}`;
     this.#prefix = `cordboard ${DESK_ORIGIN} ${tenant} `;
 
     const options = { signal: this.#lifetime.signal, capture: true };
@@ -78,6 +78,7 @@ export class CordboardPhone implements Api.CordboardPhone {
   readonly transfer = this.#command('transfer');
   readonly setVariables = this.#command('setVariables');
   readonly setDisposition = this.#command('setDisposition');
+  readonly logOut = this.#command('logOut');
 
   destroy(): void {
     this.#lifetime.abort();

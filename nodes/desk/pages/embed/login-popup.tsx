@@ -3,10 +3,11 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import { LoginForm } from '../shell/login-form.tsx';
-import { SSO_WINDOW_HASH, ssoErrorMessage, startSsoLogin } from '../shell/sso.ts';
+import { t as shell } from '../shell/messages.ts';
+import { SSO_WINDOW_HASH, onSsoWindowLogin, openSsoWindow, ssoErrorMessage, startSsoLogin } from '../shell/sso.ts';
 import { errorMessage } from '../ui/errors.tsx';
 import { common } from '../ui/messages.ts';
-import { LOGIN_PATH, POPUP_FEATURES, tenant } from './login.ts';
+import { expectedUser, isExpectedUser, tenant } from './login.ts';
 import { t } from './messages.ts';
 
 /** The origin of the host. The frame refuses a session for any other origin. */
@@ -15,6 +16,7 @@ const origin = new URLSearchParams(location.search).get('origin') ?? '';
 /** Posts a session to the frame and closes the pop-up. Otherwise, it returns the message for the login form. */
 async function finishLogin(): Promise<string | undefined> {
   try {
+    if (expectedUser && !isExpectedUser(await rpc('Desk/GetSession'))) return shell.otherUser(expectedUser);
     // Only a page of the desk can receive the message.
     opener.postMessage(await rpc('Desk/CreateEmbedSession', { tenant, origin }), location.origin);
     close();
@@ -23,12 +25,6 @@ async function finishLogin(): Promise<string | undefined> {
     const code = error instanceof ApiError ? error.code : '';
     return code === 'Unauthenticated' ? '' : code === 'PermissionDenied' ? t.wrongAccount : errorMessage(error);
   }
-}
-
-/** SSO runs in a further window, because a provider's Cross-Origin-Opener-Policy would separate this pop-up from the frame. */
-function openSsoWindow(): Promise<void> {
-  const ssoWindow = open(`${LOGIN_PATH}?${new URLSearchParams({ tenant })}${SSO_WINDOW_HASH}`, '_blank', POPUP_FEATURES);
-  return ssoWindow ? Promise.resolve() : Promise.reject(new ApiError('Aborted', t.popupBlocked));
 }
 
 export function LoginPopup(): VNode {
@@ -51,12 +47,11 @@ function PopupForm(): VNode {
   useEffect(() => {
     // A user who is logged in to the desk needs no form.
     finish();
-    const channel = new BroadcastChannel(SSO_WINDOW_HASH);
-    channel.onmessage = finish;
-    return () => channel.close();
+    return onSsoWindowLogin(finish);
   }, []);
   if (message === undefined) return <p class="muted" role="status">{common.loading}</p>;
-  return <><p class="muted embed-origin">{t.phoneIn(origin)}</p><LoginForm message={message} onLogin={finish} onSso={openSsoWindow} /></>;
+  // SSO runs in a further window, because a provider's Cross-Origin-Opener-Policy would separate this pop-up from the frame.
+  return <><p class="muted embed-origin">{t.phoneIn(origin)}</p><LoginForm message={message} onLogin={finish} onSso={() => openSsoWindow(tenant)} /></>;
 }
 
 function SsoRedirect(): VNode {

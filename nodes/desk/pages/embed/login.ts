@@ -1,15 +1,22 @@
 // The frame's login. A pop-up logs the user in with the desk's cookie, and posts the frame a session that has only the agent role.
-import { ApiError, rpc, setBearerToken } from '../api/client.ts';
+import { ApiError, setBearerToken } from '../api/client.ts';
+import { loadSession } from '../api/session-activity.ts';
 import type { Session } from '../api/types.ts';
+import { loginName } from '../shell/app-context.ts';
+import { LOGIN_PATH, POPUP_FEATURES } from '../shell/sso.ts';
 import type { HostConnection } from './host-connection.ts';
 
-export const LOGIN_PATH = '/embed/login';
-export const POPUP_FEATURES = 'popup,width=440,height=620';
 /** The tenant whose phone is embedded. */
 export const tenant = new URLSearchParams(location.search).get('tenant') || 'main';
+/** The only user who may log in, if the host names one. */
+export const expectedUser = new URLSearchParams(location.search).get('user') ?? '';
 
 /** The average retry interval while no node responds. It is short, because a call may be waiting for its audio. */
 const RETRY_MS = 1000;
+
+export function isExpectedUser(session: Session): boolean {
+  return !expectedUser || [session.name, loginName(session), session.login_name].some((name) => name.toLowerCase() === expectedUser.toLowerCase());
+}
 
 /** It emits `change` when the session changes. All tabs of the host share the token. */
 export class EmbedLogin extends EventTarget {
@@ -23,7 +30,8 @@ export class EmbedLogin extends EventTarget {
 
   constructor(private readonly host: HostConnection) {
     super();
-    this.#key = `token ${tenant} ${host.origin}`;
+    // Each expected user has their own token, so that a login in another tab cannot replace the phone during a call.
+    this.#key = `token ${tenant} ${host.origin} ${expectedUser.toLowerCase()}`.trim();
     addEventListener('storage', ({ key, newValue }) => key === this.#key && newValue && this.#resume(newValue));
     addEventListener('message', ({ source, origin, data }: MessageEvent<Session>) => {
       if (source && source === this.#popup && origin === location.origin) this.accept(data);
@@ -35,13 +43,15 @@ export class EmbedLogin extends EventTarget {
 
   /** Returns false if the browser has blocked the pop-up. */
   openPopup(): boolean {
-    this.#popup = open(`${LOGIN_PATH}?${new URLSearchParams({ tenant, origin: this.host.origin })}`, '_blank', POPUP_FEATURES);
+    // A session that has ended is kept only during a call, which another user's login would end.
+    const user = this.session?.name ?? expectedUser;
+    this.#popup = open(`${LOGIN_PATH}?${new URLSearchParams({ tenant, user, origin: this.host.origin })}`, '_blank', POPUP_FEATURES);
     return this.#popup !== null;
   }
 
-  /** Uses a new or renewed session, if it was issued for this host and this tenant. */
+  /** Uses a new or renewed session, if it was issued for this host, this tenant and the expected user. */
   readonly accept = (session: Session): void => {
-    if (session.embed_origin !== this.host.origin || (session.tenant || 'main') !== tenant) return this.end();
+    if (session.embed_origin !== this.host.origin || (session.tenant || 'main') !== tenant || !isExpectedUser(session)) return this.end();
     if (session.token) {
       this.#useToken(session.token);
       this.host.tokenStorage.setItem(this.#key, session.token);
@@ -51,17 +61,22 @@ export class EmbedLogin extends EventTarget {
 
   /** Forgets a session that has ended. */
   readonly end = (): void => {
+    this.forgetToken();
+    this.#setSession(null);
+  };
+
+  /** Keeps the next page load from resuming the session. */
+  forgetToken(): void {
     // Another tab may already have stored the token of the next login.
     if (this.host.tokenStorage.getItem(this.#key) === this.#token) this.host.tokenStorage.removeItem(this.#key);
     this.#token = '';
-    this.#setSession(null);
-  };
+  }
 
   async #resume(token: string): Promise<void> {
     this.#useToken(token);
     while (this.#token === token) {
       try {
-        const session = await rpc('Desk/GetSession');
+        const session = await loadSession();
         return this.#token === token ? this.accept(session) : undefined;
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;

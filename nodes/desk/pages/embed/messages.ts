@@ -3,7 +3,6 @@ import { defineMessages } from '../i18n.ts';
 export const t = defineMessages({
   logInToCall: ['Log in to make and take calls.', 'Melden Sie sich an, um zu telefonieren.', 'Войдите, чтобы звонить и принимать звонки.'],
   phoneIn: [(origin: string) => `Log in to the phone in ${origin}.`, (origin: string) => `Melden Sie sich beim Telefon in ${origin} an.`, (origin: string) => `Войдите в телефон на сайте ${origin}.`],
-  popupBlocked: ['The browser blocked the login window. Allow pop-ups for this site.', 'Der Browser hat das Anmeldefenster blockiert. Erlauben Sie Pop-ups für diese Website.', 'Браузер заблокировал окно входа. Разрешите всплывающие окна для этого сайта.'],
   wrongAccount: ['This account cannot use the phone on this site. Log in as an agent of this contact centre.', 'Dieses Konto kann das Telefon auf dieser Website nicht verwenden. Melden Sie sich als Agent dieses Contact-Centers an.', 'Эта учётная запись не может пользоваться телефоном на этом сайте. Войдите как оператор этого контакт-центра.'],
   noOpener: [
     'This window cannot reach the phone. Open it with the phone’s “Log in” button. If you did, ask your administrator to check the site’s Cross-Origin-Opener-Policy.',

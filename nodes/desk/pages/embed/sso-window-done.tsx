@@ -1,4 +1,4 @@
-// The last page of the window in which a user has logged in to the embedded phone with SSO.
+// The last page of the window in which a user has logged in with SSO, for the embedded phone or for a page that had to stay open.
 import type { VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { SSO_WINDOW_HASH } from '../shell/sso.ts';
@@ -6,7 +6,7 @@ import { t } from './messages.ts';
 
 export default function SsoWindowDone(): VNode {
   useEffect(() => {
-    // The login pop-up now has the session cookie too, and completes the login.
+    // The page that waits now has the session cookie too, and completes the login.
     new BroadcastChannel(SSO_WINDOW_HASH).postMessage('');
     close();
   }, []);

@@ -31,12 +31,15 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
   const [calendarName, setCalendarName] = useState('');
   const [choices, setChoices] = useState<ColumnChoice[]>([]);
   const [createsMissing, setCreatesMissing] = useState(false);
+  const [matchesNames, setMatchesNames] = useState(false);
   const [invites, setInvites] = useState(false);
   const [saveError, setSaveError] = useState<string>();
   const [isSaving, setSaving] = useState(false);
   const load = async (): Promise<ImportPreview | undefined> => (
-    file && previewImport(kind, file.content, { file_name: file.name, calendar_name: calendarName, columns: choices, create_missing: createsMissing || undefined }));
-  const query = useQuery(load, [kind, file, calendarName, choices, createsMissing]);
+    file && previewImport(kind, file.content, {
+      file_name: file.name, calendar_name: calendarName, columns: choices, create_missing: createsMissing || undefined, match_names: matchesNames || undefined,
+    }));
+  const query = useQuery(load, [kind, file, calendarName, choices, createsMissing, matchesNames]);
   // The previous preview stays while a correction is checked, so that its column list keeps the focus.
   const latest = useRef<{ file: unknown, preview?: ImportPreview }>({ file });
   if (query.data ?? latest.current.file !== file) latest.current = { file, preview: query.data };
@@ -102,6 +105,7 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
             <ColumnMapping kind={kind} preview={preview} choices={choices} onChoose={choose} />
             {preview.sheets.some(({ columns }) => columns.some(({ meaning }) => meaning === 'Password')) && <p class="warning-box">{t.passwordWarning}</p>}
             {preview.summary.length > 0 && <ul class="muted">{preview.summary.map((line, index) => <li key={index}>{line}</li>)}</ul>}
+            {kind === 'Agent' && <label class="checkbox"><input type="checkbox" checked={matchesNames} onChange={() => setMatchesNames(!matchesNames)} />{t.matchNames}</label>}
             <MissingDocuments preview={preview} isChecked={createsMissing} onChange={setCreatesMissing} />
             <GrantedRoles preview={preview} />
             {preview.errors.length > 0 && <p class="error-box" role="alert">{t.fixErrors}</p>}

@@ -17,6 +17,8 @@ export interface ImportOptions {
   columns: ColumnChoice[];
   /** It is left out unless it is true, because a desk server of the previous release refuses it. */
   create_missing?: true;
+  /** Lets a row update the user who has its full name. It is left out like `create_missing`. */
+  match_names?: true;
 }
 
 export interface Sheet {

@@ -41,6 +41,11 @@ export const t = defineMessages({
     (created: string, changed: string, unchanged: string) => `Новых: ${created}. Изменённых: ${changed}. Без изменений: ${unchanged}.`,
   ],
   missing: ['These do not exist yet:', 'Diese gibt es noch nicht:', 'Их ещё нет:'],
+  matchNames: [
+    'Match by name: update the user with the same full name if a row has no login or e-mail address',
+    'Nach Namen zuordnen: den Benutzer mit demselben vollständigen Namen aktualisieren, wenn eine Zeile weder Login noch E-Mail-Adresse hat',
+    'Сопоставлять по имени: обновлять пользователя с тем же полным именем, если в строке нет логина и адреса почты',
+  ],
   createMissing: ['Create the missing teams and skills', 'Fehlende Teams und Skills anlegen', 'Создать недостающие команды и навыки'],
   grantedRoles: ['This import grants roles with more permissions than an agent has:', 'Dieser Import vergibt Rollen mit mehr Rechten, als ein Agent hat:', 'Импорт назначает роли с правами шире, чем у оператора:'],
   unlimitedSupervisors: [

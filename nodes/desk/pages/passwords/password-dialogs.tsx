@@ -18,8 +18,8 @@ import { t } from './messages.ts';
 /** The error at each field, and that of the whole form. */
 type Errors = Partial<Record<'current' | 'password' | 'repeated' | 'form', string>>;
 
-export function showChangePasswordDialog(session: Session): void {
-  void showDialog((close) => <ChangePasswordDialog session={session} onClose={() => close()} />);
+export function showChangePasswordDialog(session: Session): Promise<unknown> {
+  return showDialog((close) => <ChangePasswordDialog session={session} onClose={() => close()} />);
 }
 
 export function showResetPasswordDialog(userName: string): void {

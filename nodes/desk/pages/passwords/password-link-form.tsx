@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import type { Session } from '../api/types.ts';
 import { t as shell } from '../shell/messages.ts';
+import { TotpForm, type PendingLogin } from '../shell/totp-form.tsx';
 import { Button } from '../ui/button.tsx';
 import { QueryResult, errorMessage, showToast } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
@@ -19,6 +20,7 @@ export function PasswordLinkForm({ token, onDone }: { token: string, onDone: (se
   const [password, setPassword] = useState('');
   const [repeated, setRepeated] = useState('');
   const [isVisible, setVisible] = useState(false);
+  const [pending, setPending] = useState<PendingLogin>();
   const [state, setState] = useState<{ isBusy?: boolean, password?: string, repeated?: string, failure?: ApiError }>({});
 
   async function submit(event: Event): Promise<void> {
@@ -29,7 +31,9 @@ export function PasswordLinkForm({ token, onDone }: { token: string, onDone: (se
     setState({ isBusy: true });
     try {
       const { login } = await rpc('Users/UsePasswordLink', { token, password });
-      const session = await rpc('Desk/LogIn', { name: login, password }).catch(() => undefined);
+      const request = { name: login, password };
+      const session = await rpc('Desk/LogIn', request).catch(() => undefined);
+      if (session?.challenge) return setPending({ request, challenge: session.challenge });
       if (!session) showToast(t.passwordSaved);
       onDone(session);
     } catch (failure) {
@@ -38,6 +42,7 @@ export function PasswordLinkForm({ token, onDone }: { token: string, onDone: (se
     }
   }
 
+  if (pending) return <TotpForm {...pending} onLogin={onDone} onCancel={() => { showToast(t.passwordSaved); onDone(); }} />;
   if ((state.failure ?? query.error)?.code === 'FailedPrecondition') {
     return <><p class="error-box" role="alert">{t.invalidLink}</p><Button variant="primary" onClick={() => onDone()}>{t.toLogin}</Button></>;
   }

@@ -61,6 +61,11 @@ export const t = defineMessages({
   allSettings: ['All settings', 'Alle Einstellungen', 'Все настройки'],
   saveAndContinue: ['Save and continue', 'Speichern und weiter', 'Сохранить и продолжить'],
 
+  ownSipPassword: [
+    'You log in with your SIP password. Change it to a login password before you save, so that SIP passwords can be limited to phones.',
+    'Sie melden sich mit Ihrem SIP-Passwort an. Wählen Sie vor dem Speichern ein Anmeldepasswort, damit SIP-Passwörter auf Telefone beschränkt werden können.',
+    'Вы входите с паролем SIP. Перед сохранением задайте пароль для входа, чтобы пароли SIP действовали только в телефонах.',
+  ],
   countryHelp: [
     'Phone numbers without a country code belong to this country.',
     'Rufnummern ohne Ländervorwahl gehören zu diesem Land.',

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { IdentityFields } from '../admin/document-form.tsx';
 import { FORM_LAYOUTS } from '../admin/form-layouts.ts';
+import { hasLoginPolicies } from '../api/cluster-version.ts';
 import { withIdentifiers } from '../config/derived-identifiers.ts';
 import { loadDocument } from '../config/documents.ts';
 import { InputFrame } from '../config/editor-parts.tsx';
@@ -11,14 +12,16 @@ import { t as editorText } from '../config/messages.ts';
 import { newCentre, withUsualDenyList } from '../config/new-centre.ts';
 import { countries } from '../config/scalar-editors.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
-import { asList, asMapping, asText, withKey, type ConfigDocument } from '../config/values.ts';
+import { asList, asMapping, asText, withKey, type ConfigDocument, type ConfigMapping } from '../config/values.ts';
 import { language, locale } from '../i18n.ts';
 import { languageName } from '../prompts/languages.ts';
 import { useApp } from '../shell/app-context.ts';
 import { navigate, routeTo, useRoute } from '../shell/router.ts';
-import { withErrorToast } from '../ui/errors.tsx';
+import { QueryResult, withErrorToast } from '../ui/errors.tsx';
 import { Options } from '../ui/field.tsx';
+import { useQuery } from '../ui/hooks.ts';
 import type { Choices } from '../ui/names.ts';
+import { SipPasswordNotice, firstLoginPolicy, loadSipPasswordUsers } from './first-login-policy.tsx';
 import { t } from './messages.ts';
 import { StepForm, useStepEditor, type StepProps } from './step-form.tsx';
 import { proposedZone, zonesOf } from './time-zones.ts';
@@ -29,10 +32,27 @@ const OFFICE_HOURS = FORM_LAYOUTS.Schedule?.initial?.hours;
 const ALWAYS_OPEN = 'mon-sun 00:00-24:00';
 const TITLE_CHARS_MAX = 100;
 
-export function LocationStep({ setup, onNext }: StepProps): VNode {
+export function LocationStep(props: StepProps): VNode {
+  const { session } = useApp();
+  const addsPolicy = !props.setup.centre && hasLoginPolicies(session);
+  const query = useQuery(async (): Promise<string[]> => addsPolicy ? loadSipPasswordUsers() : [], [addsPolicy]);
+  return (
+    <QueryResult query={query}>
+      {(users) => (
+        <>
+          {users.includes(session.name) && <SipPasswordNotice onChanged={query.reload} />}
+          <LocationForm key={users.length} {...props} settings={addsPolicy ? { login_policy: firstLoginPolicy(users) } : {}} />
+        </>
+      )}
+    </QueryResult>
+  );
+}
+
+/** `settings` are added to a new Centre document. */
+function LocationForm({ setup, onNext, settings }: StepProps & { settings: ConfigMapping }): VNode {
   const { session, refreshSession } = useApp();
   const editor = useStepEditor('Centre', setup.centre, {
-    initial: { ...newCentre(session), language },
+    initial: { ...newCentre(session), ...settings, language },
     suggest: (centre) => withUsualDenyList(setup.centre, centre, { country: new Intl.Locale(locale).region, zone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...centre }),
     validate: (centre) => new Map(['country', 'zone'].filter((key) => !centre[key]).map((key) => [key, editorText.required])),
     // The session contains the time zone.

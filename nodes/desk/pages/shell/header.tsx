@@ -17,6 +17,7 @@ import { t } from './messages.ts';
 import { Navigation } from './navigation.tsx';
 import { chooseShortcuts, chooseTheme } from './preferences.ts';
 import { canMonitor, type Section } from './sections.ts';
+import { SessionWarning } from './session-warning.tsx';
 
 const AlertBanner = lazy(() => import('../supervisor/alert-banner.tsx'));
 const ConversationBanner = lazy(() => import('../conversations/conversation-banner.tsx'));
@@ -42,6 +43,7 @@ export function Header({ sections, current, onLogOut }: { sections: Section[], c
       {!live.isFresh && live.updatedAtMs > 0 && (
         <p class="banner stale-banner" role="alert"><Icon name="warning" /><span>{t.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</span></p>
       )}
+      <SessionWarning />
       <PhoneBanner />
       <PreviewBanner />
       {worksWithText(live.agents.get(session.name)) && <ConversationBanner isDeskShown={current?.id === 'desk'} />}

@@ -13,15 +13,23 @@ export function conversationDraftsPrefix(session: Session): string {
   return `conversation-draft ${loginName(session)} `;
 }
 
-export async function logOut({ session, live, phone }: App, onLoggedOut: () => void): Promise<void> {
+export async function logOut(app: App, onLoggedOut: () => void): Promise<void> {
+  const { session, live, phone } = app;
   if (hasUnsavedChanges() && !await confirmDiscard()) return;
   const agent = live.agents.get(session.name);
   if (isWithCaller(agent) && phone?.call && !await confirmAction({ title: t.logOut, action: t.logOut, text: t.logOutInCall, danger: true })) return;
+  await endSession(app).catch(() => undefined);
+  onLoggedOut();
+}
+
+/** Ends the session without asking. It fails if the server could not be told. */
+export async function endSession({ session, live }: App): Promise<void> {
+  const agent = live.agents.get(session.name);
   // Log the agent out too, so that no calls are offered to an unattended desk.
   if (agent && agent.state !== 'logged-out') await changeAgent(agent.name, 'LOG_OUT').catch(() => undefined);
-  await rpc('Desk/EndSession').catch(() => undefined);
-  // Drafts contain personal data, and the next user of this computer could read them.
-  dispatchEvent(new Event('logout'));
-  for (const key of Object.keys(localStorage)) if (key.startsWith(conversationDraftsPrefix(session))) localStorage.removeItem(key);
-  onLoggedOut();
+  await rpc('Desk/EndSession').finally(() => {
+    // Drafts contain personal data, and the next user of this computer could read them.
+    dispatchEvent(new Event('logout'));
+    for (const key of Object.keys(localStorage)) if (key.startsWith(conversationDraftsPrefix(session))) localStorage.removeItem(key);
+  });
 }

@@ -1,12 +1,13 @@
 // Owns what lasts as long as a login: the live updates, the browser phone and the renewal of the session.
-import { useCallback, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { startSoftphone } from '../agent/softphone.ts';
-import { ApiError, rpc } from '../api/client.ts';
+import { ApiError } from '../api/client.ts';
 import { LiveState } from '../api/live-state.ts';
-import type { Session } from '../api/types.ts';
+import { loadSession, trackActivity } from '../api/session-activity.ts';
+import type { DeskAgent, Session } from '../api/types.ts';
 import { setTimeZone } from '../ui/format.ts';
 import { loginName, type App } from './app-context.ts';
-import { startRenewal } from './session-renewal.ts';
+import { renewalIntervalMs, startRenewal } from './session-renewal.ts';
 import { hasUnsavedChanges } from './unsaved-changes.ts';
 
 export interface LoginProps {
@@ -30,10 +31,10 @@ export function useLoginLifetime({ session, onSession, onEnded }: LoginProps, al
   const [phone] = useState(() => startSoftphone(session));
   const [isLocked, setLocked] = useState(false);
   const user = loginName(session);
-  // GetSession renews a session once half of its lifetime has passed, and always returns new TURN credentials.
+  // GetSession renews a session when that is due, and always returns new TURN credentials.
   const refreshSession = useCallback(async () => {
     try {
-      const next = await rpc('Desk/GetSession');
+      const next = await loadSession();
       // Another user may have logged in on another tab. Switching to that session would end the call.
       if (phone?.isInCall && loginName(next) !== user) live.end();
       else onSession(next);
@@ -43,13 +44,17 @@ export function useLoginLifetime({ session, onSession, onEnded }: LoginProps, al
     }
   }, [live, onSession, phone, user]);
   const app = useMemo(() => ({ session, live, phone, refreshSession }), [session, live, phone, refreshSession]);
+  const latestSession = useRef(session);
+  latestSession.current = session;
 
+  const tracksActivity = Boolean(session.idle_timeout_minutes) && !isLocked;
+  useLayoutEffect(() => tracksActivity ? trackActivity(() => isWorking(live.agents.get(session.name), phone)) : undefined, [live, phone, session.name, tracksActivity]);
   useLayoutEffect(() => {
     if (isLocked) return undefined;
     const onExpired = (): void => phone?.isInCall || hasUnsavedChanges() ? setLocked(true) : onEnded(true);
     live.addEventListener('ended', onExpired);
     live.open();
-    const stopRenewal = startRenewal(refreshSession);
+    const stopRenewal = startRenewal(refreshSession, () => renewalIntervalMs(latestSession.current));
     return () => {
       stopRenewal();
       live.close();
@@ -83,4 +88,10 @@ export function useLoginLifetime({ session, onSession, onEnded }: LoginProps, al
     setLocked(false);
   };
   return { app, isLocked, unlock };
+}
+
+/** Returns whether the user serves a customer, or waits for one on this page's phone. Neither needs any input. */
+function isWorking(agent: DeskAgent | undefined, phone: App['phone']): boolean {
+  if (phone?.call || agent?.calls.length || agent?.conversations?.length || agent?.state === 'wrap-up') return true;
+  return agent?.state === 'ready' && Boolean(phone?.hasTabLock);
 }

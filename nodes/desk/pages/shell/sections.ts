@@ -1,6 +1,7 @@
 // The sections of the application. Each is a separate file of the bundle, which loads when the section is first opened.
 import type { ComponentType } from 'preact';
 import { can } from '../api/client.ts';
+import { hasLoginPolicies } from '../api/cluster-version.ts';
 import type { DeskAgent, Session } from '../api/types.ts';
 import { WALLBOARD_ROLE } from './app-context.ts';
 import type { groupTitles, sectionTitles } from './messages.ts';
@@ -44,5 +45,6 @@ export const SECTIONS: Section[] = [
   { id: 'ivr', group: 'administration', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },
   { id: 'configuration', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/configuration-page.tsx') },
   { id: 'audit', group: 'system', isAvailable: (session) => can(session, 'AuditLog/ListAuditEntries'), load: () => import('../audit/audit-page.tsx') },
+  { id: 'access', group: 'system', isAvailable: (session) => can(session, 'Users/ListAccess') && hasLoginPolicies(session), load: () => import('../access/access-page.tsx') },
   { id: 'health', group: 'system', isAvailable: canConfigure, load: () => import('../health/health-page.tsx') },
 ];

@@ -9,8 +9,11 @@ import { replaceRoute } from './router.ts';
 const REDIRECT_PATH = '/log-in';
 /** The storage key for the page that the user requested before logging in. */
 const RETURN_PAGE_KEY = 'wanted';
-/** The page to which an SSO login for the embedded phone returns, and the name of the channel on which it reports its success. */
+/** The page to which an SSO login in a separate window returns, and the name of the channel on which it reports its success. */
 export const SSO_WINDOW_HASH = '#sso-window';
+/** The page of the windows in which users log in. */
+export const LOGIN_PATH = '/embed/login';
+export const POPUP_FEATURES = 'popup,width=440,height=620';
 
 /** Returns the tenant to log in to. The browser remembers it after one visit with `?tenant=acme`. */
 export function loginTenant(): string {
@@ -19,16 +22,24 @@ export function loginTenant(): string {
   return localStorage.getItem('tenant') ?? '';
 }
 
-/** Returns the titles of the available SSO providers. */
-export async function ssoProviders(): Promise<string[]> {
-  return (await rpc('Desk/ListLogIns', { tenant: loginTenant() })).providers.map((provider) => provider.title);
-}
-
 /** Redirects the browser to the SSO provider. */
 export async function startSsoLogin(): Promise<void> {
   const { url } = await rpc('Desk/BeginLogIn', { tenant: loginTenant() });
   sessionStorage.setItem(RETURN_PAGE_KEY, location.hash);
   location.assign(url);
+}
+
+/** Runs the SSO login in another window, for a page that must stay open. */
+export function openSsoWindow(tenant: string): Promise<void> {
+  const ssoWindow = open(`${LOGIN_PATH}?${new URLSearchParams({ tenant })}${SSO_WINDOW_HASH}`, '_blank', POPUP_FEATURES);
+  return ssoWindow ? Promise.resolve() : Promise.reject(new ApiError('Aborted', t.popupBlocked));
+}
+
+/** Calls `listener` whenever such a window has logged in, until the returned function is called. */
+export function onSsoWindowLogin(listener: () => void): () => void {
+  const channel = new BroadcastChannel(SSO_WINDOW_HASH);
+  channel.onmessage = listener;
+  return () => channel.close();
 }
 
 /** Completes the login of a user whom the SSO provider has redirected back. It returns undefined if this page load is not such a redirect. */

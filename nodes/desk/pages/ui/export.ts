@@ -8,8 +8,12 @@ export type Cell = string | number | undefined;
 export type Sheet = readonly (readonly Cell[])[];
 export type ExportFormat = 'csv' | 'xlsx';
 
-/** The leading characters that make a spreadsheet treat a CSV cell as a formula. */
-const FORMULA_START = /^[=+\-@\t\r]/;
+/** What makes a spreadsheet treat a CSV cell as a formula, in ASCII and full-width form. `csv.rs` in the crate api-types has the same rules. */
+const FORMULA_START = /^[\s"]*[=+\-@＝＋－＠]/;
+/** The positions after the characters at which a spreadsheet may start a cell, even within quotes, depending on its language settings. */
+const OTHER_CELL_STARTS = /(?<=[;\t\r\n])/;
+/** The same for a file whose own separator is the semicolon. */
+const ALL_CELL_STARTS = /(?<=[,;\t\r\n])/;
 /** The maximum column width in characters. */
 const COLUMN_WIDTH_MAX = 50;
 const DOWNLOAD_TIMEOUT_MS = 60_000;
@@ -46,8 +50,9 @@ export function toCsv(rows: Sheet, fileLocale: string): Blob {
   const separator = decimalPoint === ',' ? ';' : ',';
   const cell = (value: Cell): string => {
     if (typeof value !== 'string') return String(value ?? '').replace('.', decimalPoint);
-    const text = FORMULA_START.test(value) ? `'${value}` : value;
-    return /[",;\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+    const parts = value.split(separator === ',' ? OTHER_CELL_STARTS : ALL_CELL_STARTS);
+    const text = parts.map((part) => FORMULA_START.test(part) ? `'${part}` : part).join('');
+    return /[",;\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
   };
   // The byte order mark tells Excel that the file is UTF-8.
   return new Blob(['\ufeff', rows.map((row) => row.map(cell).join(separator)).join('\r\n'), '\r\n'], { type: 'text/csv' });

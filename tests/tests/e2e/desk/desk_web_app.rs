@@ -17,6 +17,7 @@ mod embedded_phone;
 mod health;
 mod ivr;
 mod large_tenant;
+mod login_policy;
 mod monitoring;
 mod passwords;
 mod planning;

@@ -46,6 +46,11 @@ fn crm_controls_the_phone_and_only_one_tab_rings() -> anyhow::Result<()> {
 }
 
 #[test]
+fn crm_logs_the_phone_out_and_names_the_expected_user() -> anyhow::Result<()> {
+    run_with_crm("embed-log-out", "")
+}
+
+#[test]
 #[ignore = "slow; `make test` has the main path, and `make nightly` runs this test"]
 fn phone_logs_in_with_sso_and_hands_over_between_tabs() -> anyhow::Result<()> {
     run_with_crm("embed", "full")

@@ -39,18 +39,24 @@ fn call_continues_when_the_agents_session_ends() -> anyhow::Result<()> {
         }
         "the password is reset" => set_password_with_cordctl(cluster, "nora", "battery horse"),
         "the user is deleted" => cluster.query(&["delete", "agent", "nora", "--yes"]).map(drop),
-        "the customer hears the agent" => {
-            customer.rtp.clear();
-            wait_for("half a second of the agent's tone", || {
-                let samples = customer.rtp.samples(G711Law::Mu, 4_000)?;
-                let is_audible = |part| test_tones::amplitude(part, AGENT_HZ) > 200.0;
-                samples.chunks(800).all(is_audible).then_some(())
-            })?;
-            let calls = cluster.query(&["call", "list"])?;
-            ensure!(calls[0]["state"] == "talking" && calls[0]["agent"] == "nora", "{calls}");
-            Ok(())
-        }
+        "the customer hears the agent" => wait_for_noras_tone(cluster, &customer),
         "the call has ended" => customer.wait_for_hangup(&call).map(drop),
         other => bail!("unknown request from the browser script: {other}"),
     })
+}
+
+/// Waits until the customer hears the agent's browser, and checks that the call is still hers.
+pub(super) fn wait_for_noras_tone(
+    cluster: &DevCluster,
+    customer: &CallParticipant,
+) -> anyhow::Result<()> {
+    customer.rtp.clear();
+    wait_for("half a second of the agent's tone", || {
+        let samples = customer.rtp.samples(G711Law::Mu, 4_000)?;
+        let is_audible = |part| test_tones::amplitude(part, AGENT_HZ) > 200.0;
+        samples.chunks(800).all(is_audible).then_some(())
+    })?;
+    let calls = cluster.query(&["call", "list"])?;
+    ensure!(calls[0]["state"] == "talking" && calls[0]["agent"] == "nora", "{calls}");
+    Ok(())
 }
