@@ -1,5 +1,10 @@
-//! Tests mTLS and the boundaries between tenants.
+//! Tests mTLS, logins, secrets, the audit log and the boundaries between tenants.
 
+mod audit_review;
+mod browser;
+mod login_policy;
 mod mtls_certificates;
+mod secret_protection;
 pub(crate) mod tenant_isolation;
 mod tenant_quarantine;
+mod user_identity;
