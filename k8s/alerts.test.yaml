@@ -809,6 +809,18 @@ tests:
         eval_time: 1m
         exp_alerts:
           - { exp_labels: { severity: critical }, exp_annotations: { summary: "A worker has found a damaged or altered object in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingdamaged" } }
+  # SCIM may not deactivate a user. All nodes report that, until an admin decides.
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_node_scim_refused_users{instance="a"}', values: '0+0x4 1+0x9 0+0x9' }
+      - { series: 'cordboard_node_scim_refused_users{instance="b"}', values: '0+0x4 1+0x9 0+0x9' }
+    alert_rule_test:
+      - { alertname: CordboardScimRefused, eval_time: 3m }
+      - alertname: CordboardScimRefused
+        eval_time: 7m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "The identity provider was not allowed to change a user, who may have left: run cordctl agent access", runbook_url: "docs/alerts.md#cordboardscimrefused" } }
+      - { alertname: CordboardScimRefused, eval_time: 20m }
   # Data is lost, audio waits in quarantine, and the journal and the directory fill up.
   - interval: 1m
     input_series:

@@ -20,6 +20,7 @@ from chart_tests import (
     network_policies,
     platform_values,
     production,
+    secrets_key,
     upgrades,
     worker_autoscaling,
 )
@@ -292,6 +293,7 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     yield from history_database.problems()
     yield from call_recording.problems()
     yield from production.problems()
+    yield from secrets_key.problems()
     yield from large_centres.problems()
     yield from network_policies.problems()
     expected_files = dashboards.files()

@@ -3,7 +3,7 @@
 # Use this file unchanged, and put what belongs to your site in two files of your own, as docs/production.md shows:
 #
 #   site.yaml      image.repository, recording.store, backups.to and backups.secret
-#   secrets.yaml   the Secrets cordboard-database, cordboard-store and cordboard-backups
+#   secrets.yaml   the Secrets cordboard-database, cordboard-store, cordboard-backups and cordboard-secrets-key
 #
 # values.yaml describes every value. These values suit about 50 seats. For more, add values-500-seats.yaml or
 # values-5000-seats.yaml, or follow docs/sizing.md.
@@ -17,6 +17,8 @@ nodes:
   apart: required
   # Set this to `required` if you have three availability zones, so that the loss of one never takes two nodes.
   zones: preferred
+  # BACK UP this Secret. Its key encrypts the stored secrets and the seeds of the users' authenticator apps.
+  secretsKeySecret: { name: cordboard-secrets-key }
   resources:
     # While the database is away, waiting records may take half of the limit. That lasts nine hours at 29 calls a second.
     limits: { memory: 4Gi }

@@ -67,6 +67,12 @@ nodes:
   # The pods' service account, for example for cloud workload identity. Set `name` alone to use an existing account.
   # With `create`, the chart creates the account with `annotations`, and the name is optional.
   serviceAccount: { create: false, name: "", annotations: {} }
+  # Secret with the keys that encrypt stored secrets and TOTP seeds, which only nodes get. Each entry is the output of
+  # `openssl rand -base64 32`. Keep a copy outside the cluster. See docs/secrets.md.
+  secretsKeySecret:
+    name: ""
+    # The Secret's entries. The first key encrypts.
+    keys: [key-1]
   # Extra command-line flags, each written as --name=value; see docs/processes.md.
   flags: []
   env: []

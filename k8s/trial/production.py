@@ -1,6 +1,8 @@
 """Follows docs/production.md from an empty cluster to a transcribed call, and then tries to lose the master key."""
 
+import base64
 import json
+import os
 from typing import Any
 from uuid import uuid4
 
@@ -53,6 +55,7 @@ def write_files(page: ManualPage, database: dict[str, str], store: dict[str, str
     for secrets in (values["secrets"], values["gateways"]["secrets"]):
         secrets["cordboard-store"] |= store
     values["secrets"]["cordboard-backups"] |= store
+    values["secrets"]["cordboard-secrets-key"]["key-1"] = base64.b64encode(os.urandom(32)).decode()
     (page.folder / "secrets.yaml").write_text(yaml.dump(values))
 
 
@@ -113,7 +116,7 @@ def test_master_key(workstation: Workstation, page: ManualPage) -> None:
     if cluster.kubectl("-n", NODES, "get", "secret", MASTER_KEY, "--ignore-not-found"):
         raise RuntimeError("the Job replaced a deleted master key")
 
-    # The file also has the CA, which still exists, so kubectl reports a failure.
+    # The file also has the CA and the secrets key, which still exist, so kubectl reports a failure.
     restart = "kubectl -n cordboard rollout restart deployment/cordboard-worker"
     check("restoring the master key", "kubectl create -f cordboard-keys.yaml || true", wait_for_job, restart)
 

@@ -439,6 +439,12 @@ groups:
         annotations:
           summary: "Data was lost: run cordctl status to see what and from when"
           runbook_url: docs/alerts.md#cordboarddatalost
+      - alert: CordboardScimRefused
+        expr: max by (cordboard_cluster) (cordboard_node_scim_refused_users) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The identity provider was not allowed to change a user, who may have left: run cordctl agent access"
+          runbook_url: docs/alerts.md#cordboardscimrefused
       - alert: CordboardRecordingsQuarantined
         expr: max by (cordboard_cluster) (cordboard_node_quarantined_recordings) > 0
         for: 5m

@@ -8,6 +8,11 @@ k8s/chart_tests/rendering.py replaces this file to test upgrades.
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-node" (include "cordboard.fullname" .)) | toJson }}
 {{- end }}
 
+{{/* The Secret with the nodes' secrets keys, or {}. Its name must be set. */}}
+{{- define "cordboard.live.secretsKey" -}}
+{{ lookup "v1" "Secret" .Release.Namespace .Values.nodes.secretsKeySecret.name | toJson }}
+{{- end }}
+
 {{/* The StatefulSet of the gateways, or {}. */}}
 {{- define "cordboard.live.gateways" -}}
 {{ lookup "apps/v1" "StatefulSet" (include "cordboard.gateways.namespace" .) (printf "%s-gateway" (include "cordboard.fullname" .)) | toJson }}

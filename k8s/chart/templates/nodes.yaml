@@ -12,6 +12,17 @@
 {{- $credentials = append $credentials (.Values.recording).secret }}
 {{- end }}
 {{- end }}
+{{- $keyFiles := list }}
+{{- with (.Values.nodes.secretsKeySecret).name }}
+{{- $mount := dict "name" "secrets-keys" "mountPath" "/secrets-keys" "readOnly" true }}
+{{- $items := list }}
+{{- range $.Values.nodes.secretsKeySecret.keys | default (list "key-1") }}
+{{- $items = append $items (dict "key" . "path" .) }}
+{{- $keyFiles = append $keyFiles (printf "%s/%s" $mount.mountPath .) }}
+{{- end }}
+{{- $volume := dict "name" $mount.name "secret" (dict "secretName" . "defaultMode" 0440 "items" $items) }}
+{{- $secretFiles = append $secretFiles (dict "volume" $volume "mount" $mount) }}
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -114,6 +125,10 @@ spec:
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
             # These variables configure `kubectl exec ... -- cordctl`.
             {{- include "cordboard.cordctl.env" . | nindent 12 }}
+            {{- with $keyFiles }}
+            # The previous release's image ignores this variable, but would refuse the flag.
+            - { name: CORDBOARD_SECRETS_KEY, value: {{ join "," . | quote }} }
+            {{- end }}
             {{- with $databaseEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

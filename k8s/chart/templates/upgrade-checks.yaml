@@ -10,6 +10,11 @@
 {{- fail (printf "the cluster name cannot change from %s to %s: the name is stored on the nodes' disks and in the certificates. To rename a cluster, restore a backup into a new installation." (trimPrefix "--cluster=" .) $.Values.cluster) }}
 {{- end }}
 {{- end }}
+{{- with ($.Values.nodes.secretsKeySecret).name }}
+{{- if not (or (hasKey ($.Values.secrets | default dict) .) (include "cordboard.live.secretsKey" $ | fromJson)) }}
+{{- fail (printf "the nodes could not start without the Secret %s. Create it as described under \"The secrets key\" in docs/production.md, or set nodes.secretsKeySecret.name to \"\" if the nodes have never had a key." .) }}
+{{- end }}
+{{- end }}
 {{- $claim := (first .volumeClaimTemplates).spec }}
 {{- $class := $claim.storageClassName | default "" }}
 {{- if ne $class ($.Values.nodes.storage.class | default "") }}
