@@ -61,8 +61,7 @@ impl MediaLeg {
         // The next gateway would find a party that has never sent anything just as silent.
         let pause_ms = clock.now_ms.saturating_sub(self.rtp_activity.last_packet_ms()?);
         // The next RTCP packet may yet show that the party is muted.
-        let sends_rtcp = self.rtcp.last_sign_of_life_ms().is_some();
-        if sends_rtcp && (RTP_MISSING_MS..RTCP_INTERVAL_MS_MAX).contains(&pause_ms) {
+        if (RTP_MISSING_MS..RTCP_INTERVAL_MS_MAX).contains(&pause_ms) {
             return None;
         }
 
