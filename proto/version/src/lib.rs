@@ -349,6 +349,8 @@ features! {
     SecretProtection = 16,
     /// The audit log has changes of access rights, a retention period and a webhook event.
     AuditReview = 16,
+    /// An agent who has answered a call from their own static contact leaves it in both roles at once.
+    StaticContactRelease = 16,
 }
 
 impl Feature {

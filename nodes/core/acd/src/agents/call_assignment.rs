@@ -85,11 +85,22 @@ pub(crate) fn assign_call(
 /// Removes a call from the agent without starting wrap-up or resetting the agent's idle time.
 pub(crate) fn unassign_call(cx: &mut Context, key: AgentKey, call: CallKey, reason: &str) {
     let id = cx.calls[call].id();
+    forget_static_contact(cx, key, call);
     cx.router.unassign(key, call, cx.now);
     record_state_changes(cx, reason, id);
 
     if cx.router[key].is_retired() && cx.router[key].assigned().is_empty() {
         delete_agent(cx, key, id);
+    }
+}
+
+/// An agent has one assignment for a call, even if they are also its caller. A call that still named them
+/// could outlive their deletion.
+fn forget_static_contact(cx: &mut Context, key: AgentKey, call: CallKey) {
+    if Feature::StaticContactRelease.is_enabled(cx.cluster_version)
+        && cx.calls[call].static_contact_agent == Some(key)
+    {
+        cx.calls[call].static_contact_agent = None;
     }
 }
 
@@ -102,6 +113,7 @@ pub(crate) fn finish_agent_conversation(
     queue_seconds: u32,
 ) {
     let id = cx.calls[call].id();
+    forget_static_contact(cx, key, call);
     let agent = &cx.router[key];
     if agent.is_retired() && agent.assigned().iter().all(|assigned| assigned.item == call) {
         return delete_agent(cx, key, id);

@@ -158,10 +158,11 @@ fn continue_without_customer(
         (other.leg, other.since) = (cx.calls.move_leg(key, other.leg, placed, legs_max), cx.now);
     }
 
-    // A deleted colleague must not be left without a call, but the agent's wrap-up begins only then.
+    // A deleted user must not be left without a call, but any other agent's wrap-up begins only then.
+    let deleted = Some(agent).filter(|agent| cx.router[*agent].is_retired());
     let parties = [&party].into_iter().chain(others.iter().map(|it| &it.party));
-    for colleague in parties.filter_map(ConnectedParty::agent) {
-        agents::assign_call(cx, colleague, placed, AssignmentStage::Handling);
+    for user in parties.filter_map(ConnectedParty::agent).chain(deleted) {
+        agents::assign_call(cx, user, placed, AssignmentStage::Handling);
     }
     end_call(cx, key, CallOutcome::Completed, ended_by, ReleaseReason::OtherSideEnded);
     cx.calls[placed].calling_agent = Some(agent);

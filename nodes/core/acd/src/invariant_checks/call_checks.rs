@@ -16,6 +16,9 @@ use crate::{call_timers, campaigns};
 pub(super) fn check_calls(cx: &Context) -> Result<(), String> {
     for (key, call) in cx.calls.iter() {
         let id = call.id();
+        let has_agents =
+            call.assigned_agents().all(|agent| cx.router.agents().get(agent).is_some());
+        ensure!(has_agents, "call {id}: one of its agents does not exist");
 
         let gateway = cx.gateways.get(call.gateway());
         ensure!(gateway.is_some(), "call {id}: missing from its gateway's call list");

@@ -163,7 +163,7 @@ fn run_seeds(seeds: std::ops::Range<u64>) -> BTreeSet<AttemptOutcome> {
 #[test]
 fn invariants_hold_while_campaigns_dial() {
     use AttemptOutcome::{Abandoned, Answered, Cancelled, Machine, Skipped, Unknown};
-    let outcomes = run_seeds(0..4);
+    let outcomes = run_seeds(0..6);
     let expected = BTreeSet::from([Answered, Abandoned, Machine, Skipped, Unknown, Cancelled]);
     assert!(outcomes.is_superset(&expected), "the scenarios reached only {outcomes:?}");
 }
@@ -171,5 +171,5 @@ fn invariants_hold_while_campaigns_dial() {
 #[test]
 #[ignore = "`make nightly` runs it; the first seeds check the same invariants"]
 fn invariants_hold_while_campaigns_dial_for_more_seeds() {
-    assert!(run_seeds(4..40).contains(&AttemptOutcome::Answered));
+    assert!(run_seeds(6..40).contains(&AttemptOutcome::Answered));
 }
