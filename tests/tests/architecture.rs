@@ -190,6 +190,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "node-api-cluster",
         &[
+            "config",
             "acd",
             "api-types",
             "auth",

@@ -452,7 +452,11 @@ impl AuthConfigSnapshot {
             && !self.revoked_sessions.is_in_grace_period(&claims.name, claims.id, now_ms);
         let policy = self.documents.login_policy_of(&user.tenant);
         is_revoked
-            || !login_policy::allows_session(policy, &claims.name, claims.method)
+            || !login_policy::allows_session(
+                policy,
+                &claims.name,
+                claims.method.or_else(|| self.only_method(user, &claims.name)),
+            )
             || now_ms >= claims.issued_ms.saturating_add(SessionLimits::of(policy).total_ms)
     }
 

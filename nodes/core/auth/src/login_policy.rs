@@ -3,13 +3,16 @@
 use proto::v1::{Document, LoginPolicy};
 use tonic::Status;
 
-use crate::{AuthConfigSnapshot, SESSION_LIFETIME_MS, agent_in};
+use crate::{AuthConfigSnapshot, SESSION_LIFETIME_MS, agent_in, session_tokens::verify_password};
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 3_600_000;
 const SESSION_HOURS_DEFAULT: u32 = 7 * 24;
-/// A password is refused if a cracker is expected to find it with fewer than ten million guesses.
-const GUESSES_LOG10_MIN: f64 = 7.0;
+/// A password is refused if a cracker is expected to find it with fewer than 100 million guesses.
+const GUESSES_LOG10_MIN: f64 = 8.0;
+/// The library's dictionaries are English. These are common in the web application's other languages.
+const COMMON_WORDS: &str = "cordboard changeme passwort kennwort geheim willkommen hallo frühling sommer herbst \
+                            winter пароль привет parol privet";
 /// The estimate is slow for long texts, and the start of a password decides whether it is common.
 const ESTIMATED_CHARS_MAX: usize = 48;
 
@@ -94,6 +97,22 @@ pub fn allows_passwords(policy: &LoginPolicy, agent: &str) -> bool {
 }
 
 impl AuthConfigSnapshot {
+    /// Returns whether a policy requires SSO, and none of its emergency accounts could log in without it.
+    pub fn lacks_emergency_access(&self, tenant: &str, policy: &LoginPolicy) -> bool {
+        let users = policy
+            .emergency_accounts
+            .iter()
+            .filter_map(|name| self.documents.find("Agent", tenant, name));
+        let mut active = users.filter(|user| !config::is_deactivated(user));
+        policy.require_sso && !active.any(|user| self.password_method(user, Some(policy)).is_some())
+    }
+
+    /// Returns how a session from before cluster version 16 must have begun, if only one way is possible.
+    pub(crate) fn only_method(&self, user: &Document, name: &str) -> Option<LoginMethod> {
+        (self.login_password(user).is_none() && !self.sso.is_bound(name))
+            .then_some(LoginMethod::SipPassword)
+    }
+
     /// Returns the kind of password with which a user can log in under a policy, if there is one.
     pub fn password_method(
         &self,
@@ -116,9 +135,15 @@ impl AuthConfigSnapshot {
 /// Refuses a new password that is common, or that is made of the user's own names.
 pub(crate) fn refuse_common_password(user: &Document, password: &str) -> Result<(), Status> {
     let names = agent_in(user).into_iter().flat_map(|it| [&it.name, &it.login_name, &it.email]);
-    let names = names.chain([&user.title, &user.tenant]).map(String::as_str).chain(["cordboard"]);
+    let names = names.chain([&user.title, &user.tenant]).map(String::as_str).chain([COMMON_WORDS]);
     let words: Vec<&str> = names.flat_map(|it| it.split(|c: char| !c.is_alphanumeric())).collect();
 
+    let own = agent_in(user);
+    if verify_password(own, own.map_or("", |agent| &agent.name), password) {
+        return Err(Status::invalid_argument(
+            "this is the password of the user's SIP phones; choose another one",
+        ));
+    }
     let start: String = password.chars().take(ESTIMATED_CHARS_MAX).collect();
     if zxcvbn::zxcvbn(&start, &words).guesses_log10() >= GUESSES_LOG10_MIN {
         return Ok(());
@@ -136,8 +161,16 @@ mod tests {
     #[test]
     fn common_and_personal_passwords_are_refused() {
         let user = Document { title: "Jolanda Przybylski".into(), ..Document::default() };
-        let common =
-            ["12345678", "Password1!", "qwertyuiop", "Summer2026", "przybylski1", "aaaaaaaaaaaa"];
+        let common = [
+            "12345678",
+            "Password1!",
+            "qwertyuiop",
+            "Summer2026",
+            "Sommer2027!",
+            "Passwort123!",
+            "przybylski1",
+            "aaaaaaaaaaaa",
+        ];
         for password in common {
             assert!(refuse_common_password(&user, password).is_err(), "{password}");
         }

@@ -343,6 +343,7 @@ impl Directory {
         self.track_retention(&previous, &touching);
         self.prune_marks = managed;
         self.follow_users(&changed_users, &history_entry.by);
+        self.follow_policies(&previous, &history_entry.by);
         self.remember_destinations(replaced_destinations);
         if let Some(records) = provisioning {
             (self.config_history, self.provisioned) = records;

@@ -258,6 +258,11 @@ pub fn may_read_audit_log<T>(request: &tonic::Request<T>) -> bool {
     has_role(request, AccessRoleSet::of(&[AccessRole::Auditor, AccessRole::Admin]))
 }
 
+/// Returns whether the client has the role admin.
+pub fn is_admin<T>(request: &tonic::Request<T>) -> bool {
+    has_role(request, AccessRoleSet::of(&[AccessRole::Admin]))
+}
+
 fn has_role<T>(request: &tonic::Request<T>, roles: AccessRoleSet) -> bool {
     // Without mTLS, every client has full access.
     request

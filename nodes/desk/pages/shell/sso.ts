@@ -57,6 +57,7 @@ export function completeSsoLogin(): Promise<Session> | undefined {
 /** Returns the message to show for a failed SSO login. */
 export function ssoErrorMessage({ code, message }: ApiError): string {
   if (code === 'NotFound') return `${t.ssoUnknownUser} ${/"(.*)"$/.exec(message)?.[1] ?? ''}`;
+  if (message.startsWith('SSO is not set up completely')) return t.ssoIncomplete;
   const messages: Record<string, string> = {
     Unauthenticated: t.ssoFailed, FailedPrecondition: t.ssoInterrupted, Unknown: t.ssoInterrupted, ResourceExhausted: t.tooManyLogins, Unavailable: t.ssoUnreachable,
   };

@@ -40,7 +40,8 @@ pub use checks::recording_retention::{
     retention_settings,
 };
 pub use checks::secret_references::{
-    SecretDestination, SecretReference, documents_with_secrets, secret_destinations, secrets_in_use,
+    SecretDestination, SecretReference, documents_with_secrets, secret_destinations,
+    secrets_in_use, signs_audit_events,
 };
 pub use checks::stored_passwords::remove_password_digests;
 pub use documents::audio_prompt_yaml::BUILT_IN_PROMPTS;

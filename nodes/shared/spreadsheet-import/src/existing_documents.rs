@@ -23,6 +23,8 @@ pub struct ExistingDocuments {
     by_login_name: HashMap<String, String>,
     /// The names of the tenant's active agents, by case-folded e-mail address. `None` marks a shared one.
     by_email: HashMap<String, Option<String>>,
+    /// The names of the tenant's agents, by the comparable form of their display name.
+    by_title: HashMap<String, Vec<String>>,
     /// The names that deleted users had.
     pub(super) deleted_agents: Vec<String>,
     /// The resources of the other kinds, by tenant and kind.
@@ -79,6 +81,14 @@ impl ExistingDocuments {
                     let owner = existing.by_email.entry(config::fold_login_name(&agent.email));
                     owner.and_modify(|it| *it = None).or_insert_with(|| Some(key.name.clone()));
                 }
+                if is_in_tenant && matches!(document.kind, Some(Kind::Agent(_))) {
+                    existing
+                        .by_title
+                        .entry(comparable(&document.title))
+                        .or_default()
+                        .push(key.name.clone());
+                }
+
                 // Names of per-tenant resources, such as callers, can repeat across tenants, so
                 // only those of the selected tenant are used.
                 if is_in_tenant || key.kind.scope != DocumentScope::Tenant {
@@ -133,7 +143,12 @@ impl ExistingDocuments {
         self.agent_by_login_name(address).or_else(by_email)
     }
 
-    /// Compares a row with the agent whose name was derived from the row's full name. `address` is the
+    /// Returns the names of the tenant's agents who have this full name.
+    pub(super) fn agents_titled(&self, title: &str) -> &[String] {
+        self.by_title.get(&comparable(title)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Compares a row with an agent who seems to have the row's full name. `address` is the
     /// row's login name or e-mail address, by which no agent was found.
     pub(super) fn compare_namesake(
         &self,

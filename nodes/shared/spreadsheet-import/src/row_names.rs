@@ -160,6 +160,22 @@ impl<'a> RowNames<'a> {
         let person = title.as_deref().or(local_part).unwrap_or_default();
         let extensions: Vec<String> = numbers(row).collect();
         let compare = |name: &str| existing.compare_namesake(name, address.as_deref(), &extensions);
+        let namesakes = title.iter().flat_map(|title| existing.agents_titled(title));
+        match namesakes
+            .filter(|name| compare(name) != Namesake::AnotherPerson)
+            .take(2)
+            .collect::<Vec<_>>()[..]
+        {
+            [] => {}
+            [name] if compare(name) == Namesake::SamePerson => {
+                self.generator.reserve(name);
+                return Ok(RowName { name: name.clone(), title, instead_of: None });
+            }
+            // Among several namesakes, the extension decides below.
+            [_, _] if !extensions.is_empty() => {}
+            [name, ..] => return Err(unclear_namesake(name)),
+        }
+
         // A user whose name has been respelled is recognised by their extension.
         let is_same =
             |name: &str| existing.numbers_of(name).iter().any(|it| extensions.contains(it));
@@ -170,14 +186,7 @@ impl<'a> RowNames<'a> {
                     return Ok(RowName { name, title, instead_of });
                 }
                 Namesake::AnotherPerson => {}
-                Namesake::Unclear => {
-                    let message = format!(
-                        "the user {name} has the same name, and no login or e-mail address \
-                         shows whether this is the same person"
-                    );
-                    let allowed = "a Login column, an address in both the user and the row (--emails), or matching by name (--match-names)";
-                    return Err(CellError::new(message, allowed));
-                }
+                Namesake::Unclear => return Err(unclear_namesake(&name)),
             }
         }
     }
@@ -231,4 +240,13 @@ fn numbers<'r>(row: &'r RowTexts<'_>) -> impl Iterator<Item = String> + 'r {
     let items =
         cells.flat_map(|cell| cell_parsing::items(cell.column, &cell.text).unwrap_or_default());
     items.filter_map(|item| cell_parsing::normalize_number(item.trim_end_matches('*')).ok())
+}
+
+fn unclear_namesake(name: &str) -> CellError {
+    let message = format!(
+        "the user {name} has the same name, and no login or e-mail address \
+                         shows whether this is the same person"
+    );
+    let allowed = "a Login column, an address in both the user and the row (--emails), or matching by name (--match-names)";
+    CellError::new(message, allowed)
 }

@@ -403,8 +403,10 @@ fn a_user_is_matched_by_address_and_never_by_name_alone() {
         ["maria-garcia-2", "anna"]
     );
 
-    let namesake = try_import(ImportKind::Agents, "Full name\nMaria Garcia\n", existing);
-    assert_mentions(&namesake.expect("the table is usable").errors, "--match-names");
+    for name in ["Maria Garcia", "Anna Berg"] {
+        let namesake = try_import(ImportKind::Agents, &format!("Full name\n{name}\n"), existing);
+        assert_mentions(&namesake.expect("the table is usable").errors, "--match-names");
+    }
 }
 
 #[test]

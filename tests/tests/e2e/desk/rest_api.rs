@@ -146,11 +146,13 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
     request_callback(&centre.api)?;
+    set_up_sso(&centre)?;
 
-    // These need an SMTP server.
+    // These need an SMTP server or an OIDC provider.
     let untested = centre.api.untested();
-    let needs_smtp = ["invite_user", "resend_scheduled_report", "resend_voicemail_email"];
-    ensure!(untested.iter().all(|id| needs_smtp.contains(id)), "also test {untested:?}");
+    let needs_server =
+        ["invite_user", "resend_scheduled_report", "resend_voicemail_email", "test_sso"];
+    ensure!(untested.iter().all(|id| needs_server.contains(id)), "also test {untested:?}");
     let created = r#"cordboard_desk_rest_requests_total{operation="put_document",code="201"} 3"#;
     let (_, metrics) =
         http_client::get(centre.cluster.http_address("d1")?, "/metrics", DEFAULT_TIMEOUT)?;
@@ -688,6 +690,15 @@ fn read_as_another_tenant(
     api.expect(422, r#"PUT /config/queues/sales {"tenant": "main"}"#)?;
     api.use_token(&centre.token);
     Ok(())
+}
+
+fn set_up_sso(Centre { cluster, api, .. }: &Centre) -> anyhow::Result<()> {
+    let store = r#"PUT /sso/secret {"secret": "hush"}"#;
+    api.expect(409, store)?;
+    cluster.apply("{ kind: Centre, name: main, country: DE, dispositions: [sold], sso: { issuer: 'https://127.0.0.1:1', client: c, secret: desk } }")?;
+    api.check(store, "/name", "desk")?;
+    api.expect(409, "POST /sso/test {}")?;
+    api.expect(200, r#"POST /sso/unlink {"all": true}"#).map(drop)
 }
 
 fn manage_tokens(Centre { api, token, .. }: &Centre) -> anyhow::Result<()> {

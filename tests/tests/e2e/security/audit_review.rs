@@ -71,14 +71,18 @@ fn auditor_sees_logins_exports_roles_and_rights_of_their_own_tenant() -> anyhow:
     ensure!(head.contains(" 200 "), "{head}");
     root.call("History/SearchContacts", &json!({}))?;
     root.apply("{ kind: Agent, name: tom, role: admin }")?;
+    root.apply("{ kind: Centre, name: main, login_policy: { allow_sip_passwords: true } }")?;
+    cluster.cordctl(&["stats", "queue", "-o", "csv"])?;
 
     let mut audrey = Browser::logged_in(desk, "audrey", "audrey-secret")?;
     let expected = [
-        "root|agent root: log in with a password|done|127.0.0.1",
+        "root|agent root: log in with the SIP password|done|127.0.0.1",
         "root|agent root: log in|refused: wrong password|127.0.0.1",
         "somebody|log in|refused: no such user",
         "vera|export contacts|done",
         "root|search contacts|done",
+        "dev|export stats|done",
+        "root|login policy: changed from none to (TOTP not required, SIP passwords allowed)",
         "root|agent tom: role changed from agent to admin|done",
     ];
     let log = wait_for_entries(&mut audrey, &expected)?;
@@ -110,6 +114,9 @@ fn auditor_sees_logins_exports_roles_and_rights_of_their_own_tenant() -> anyhow:
         olga.call("Webhooks/SetWebhookSigningKey", &json!({ "name": "siem" }))?["code"]
             == "PermissionDenied"
     );
+
+    let (errors, _) = olga.apply("{ kind: Webhook, name: own, url: 'https://own.example.com', secret: siem, events: [call.ended] }")?;
+    ensure!(errors.contains("is meant for audit-log"), "{errors}");
 
     for _ in 0..100 {
         let event = siem.next_request()?.respond(204).1.to_string();

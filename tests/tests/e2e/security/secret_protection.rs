@@ -65,6 +65,7 @@ fn only_an_admin_sends_a_secret_somewhere_new() -> anyhow::Result<()> {
         errors.is_empty() && warnings.contains("is meant for lookup https://crm.example.com"),
         "{errors} {warnings}"
     );
+    cordctl_with_input(&cluster, &["secret", "set", "crm"], SECRETS[1])?;
     let listed = cluster.query(&["secret", "list"])?;
     ensure!(listed[0]["destinations"] == json!(["lookup https://new.example.com"]), "{listed}");
     Ok(())

@@ -151,8 +151,14 @@ impl Company {
         // The first version is from before the admin.
         let count = versions.as_array().map_or(1, Vec::len).max(2) - 1;
         let version = versions[self.random.usize(..count.min(6))]["version"].to_string();
+        let before = self.users.clone();
         self.cluster.query(&["history", "restore", &version, "--yes"])?;
         self.read_users()?;
+        let revived = self
+            .users
+            .iter()
+            .find(|(email, (_, is_active))| *is_active && !before.contains_key(*email));
+        ensure!(revived.is_none(), "a rollback lets a deleted user in: {revived:?}");
         // The provider no longer knows a user whom the rollback has deleted.
         for person in self.people.iter_mut().filter(|it| !self.users.contains_key(&it.email)) {
             person.scim_id = None;

@@ -19,10 +19,11 @@ use futures::{Stream, StreamExt as _, future::ready, stream};
 use health::checks::{Check, check_certificates, with_clock_readings};
 use mtls::{AccessRole, ClusterTls, GrpcCaller};
 use node::{
-    NodeContext, gateway_relay::GatewayRelay, rbac::require_caller_name,
+    NodeConfig, NodeContext, gateway_relay::GatewayRelay, rbac::require_caller_name,
     secret_encryption::SecretEncryption, task_dispatcher::TaskDispatcher,
 };
 use node_api::{cluster_querier::ClusterQuerier, grpc_errors::not_loaded_status};
+use node_tasks::outbound_http_context::OutboundHttpContextBuilder;
 use proto::v1::{
     CheckProcessRequest, CheckResult, ConnectedProcess, DoctorResult, GatewayCheckRequest,
     GatewayCheckResponse, ListProcessesRequest, ProcessList, ProcessRole, RunChecksRequest,
@@ -48,6 +49,7 @@ pub(crate) struct DoctorService {
     dispatcher: TaskDispatcher,
     trust: ClusterTls,
     encryption: SecretEncryption,
+    contexts: Arc<OutboundHttpContextBuilder>,
     gateways: GatewayRelay<GatewayCheckRequest>,
     runs: Arc<Semaphore>,
 }
@@ -148,12 +150,13 @@ impl doctor_server::Doctor for DoctorService {
 }
 
 impl DoctorService {
-    pub(crate) fn new(context: &NodeContext, trust: ClusterTls) -> Self {
+    pub(crate) fn new(context: &NodeContext, config: &NodeConfig) -> Self {
         Self {
             querier: ClusterQuerier { shards: context.shards.clone() },
             dispatcher: context.dispatcher.clone(),
             encryption: context.encryption.clone(),
-            trust,
+            contexts: Arc::new(OutboundHttpContextBuilder::new(config, context.shards.clone())),
+            trust: config.trust.clone(),
             gateways: GatewayRelay::default(),
             runs: Arc::new(Semaphore::new(RUNS_MAX)),
         }

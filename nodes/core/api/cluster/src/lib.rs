@@ -32,6 +32,6 @@ pub fn add_services(routes: &mut RoutesBuilder, context: &NodeContext, config: &
     let backup = BackupServer::new(backup).max_decoding_message_size(MESSAGE_BYTES_MAX);
     routes.add_service(backup.max_encoding_message_size(MESSAGE_BYTES_MAX));
 
-    let doctor = DoctorService::new(context, config.trust.clone());
+    let doctor = DoctorService::new(context, config);
     routes.add_service(DoctorServer::new(doctor));
 }

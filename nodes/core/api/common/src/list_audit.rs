@@ -31,8 +31,8 @@ impl ListAudit {
         let headers = request.headers();
         let is_agent = caller.is_some_and(|caller| caller.role() == AccessRole::Agent);
         let action = match (headers.contains_key(EXPORT), method.lists_personal_data) {
-            (true, "") if is_list(method) => "export a list or report".to_owned(),
-            (_, "") => return,
+            (true, "") => format!("export {}", list_name(method)),
+            (false, "") => return,
             (true, what) => format!("export {what}"),
             (false, _) if is_agent => return,
             (false, what) => format!("search {what}"),
@@ -47,6 +47,12 @@ impl ListAudit {
     }
 }
 
-fn is_list(method: &Method) -> bool {
-    ["/List", "/Search", "Report"].iter().any(|part| method.name.contains(part))
+/// Returns the words of a method's name after its verb, such as `agent activity` for `ListAgentActivity`.
+fn list_name(method: &Method) -> String {
+    let name = method.name.rsplit('/').next().unwrap_or_default();
+    let spaced: String = name
+        .chars()
+        .flat_map(|it| it.is_uppercase().then_some(' ').into_iter().chain(it.to_lowercase()))
+        .collect();
+    spaced.trim().split_once(' ').map_or(spaced.trim(), |(_, rest)| rest).to_owned()
 }

@@ -35,10 +35,13 @@ use tokio::time::{Instant, sleep};
 use tonic::{Response, Status, transport::Channel};
 
 use crate::{
-    config_edit_permissions::ConfigEditPermissions, config_manager::ConfigManager,
-    config_precondition::ConfigPrecondition, config_validation_limiter::ConfigChangeTurn,
-    emergency_warnings::emergency_warnings, secret_destinations::new_destinations,
-    user_changes::UserChecks,
+    config_edit_permissions::ConfigEditPermissions,
+    config_manager::ConfigManager,
+    config_precondition::ConfigPrecondition,
+    config_validation_limiter::ConfigChangeTurn,
+    emergency_warnings::emergency_warnings,
+    secret_destinations::new_destinations,
+    user_changes::{DeletedUsers, UserChecks},
 };
 
 /// Maximum number of documents named in an audit record.
@@ -76,8 +79,8 @@ pub struct ConfigChangeOptions {
     /// Whether an identity provider makes the change. It then adds no version to the configuration
     /// history, and the reply does not wait for the tenant's shard. It requires cluster version 15.
     pub is_provisioning: bool,
-    /// Whether the deleted users that the change creates are known to be the same people.
-    pub restores_users: bool,
+    /// What it means if the change creates a user who was deleted.
+    pub deleted_users: DeletedUsers,
 }
 
 /// The configuration against which a change is planned.
@@ -138,7 +141,7 @@ impl CurrentConfig {
     fn check_access(
         &self,
         editor: &ConfigEditPermissions,
-        restores_users: bool,
+        deleted_users: DeletedUsers,
         mut plan: ConfigChangePlan,
     ) -> ConfigPlanResult {
         let new = new_destinations(&self.documents, &self.former_destinations, &plan.upserts);
@@ -152,7 +155,7 @@ impl CurrentConfig {
         plan.warnings.extend(new);
 
         let Some(users) = &self.users else { return Ok(plan) };
-        UserChecks { users, person: editor.person.as_deref(), restores_users }.check(plan)
+        UserChecks { users, person: editor.person.as_deref(), deleted_users }.check(plan)
     }
 
     /// Returns the last version before a time, or 0 if none is stored.
@@ -335,7 +338,7 @@ impl ConfigManager {
 
         let editor = options.editor.clone();
         let base = options.base;
-        let restores_users = options.restores_users;
+        let deleted_users = options.deleted_users;
         let plan = move || {
             let version = current.version;
             let planned = current.plan_from(base, plan);
@@ -344,7 +347,7 @@ impl ConfigManager {
                 crate::config_scopes::authorize_change(scopes, &current.documents, plan)?;
             }
             let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
-            let planned = planned.and_then(|it| current.check_access(&editor, restores_users, it));
+            let planned = planned.and_then(|it| current.check_access(&editor, deleted_users, it));
             let complete = |mut plan: ConfigChangePlan| {
                 plan.etag = config::etag_after(&current.documents, &plan);
                 plan.shortened_retention = ShortenedRetention::by_plan(&current.documents, &plan);

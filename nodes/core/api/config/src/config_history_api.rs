@@ -26,6 +26,7 @@ use crate::{
     },
     config_edit_permissions::{ConfigEditPermissions, submitter_of},
     config_manager::ConfigManager,
+    user_changes::DeletedUsers,
 };
 
 const HISTORY_FEATURE: VersionedFeature =
@@ -106,7 +107,7 @@ impl ConfigManager {
                 editor,
                 note,
                 feature: Some(HISTORY_FEATURE),
-                restores_users: true,
+                deleted_users: DeletedUsers::RolledBack,
                 ..ConfigChangeOptions::default()
             };
             let plan = move |current: &CurrentConfig| {

@@ -25,7 +25,7 @@ mod retention_warnings;
 mod secret_destinations;
 mod secrets_service;
 mod staffing_service;
-mod user_changes;
+pub mod user_changes;
 
 use node::NodeContext;
 use proto::v1::{

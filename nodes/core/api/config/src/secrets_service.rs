@@ -6,9 +6,9 @@ use std::time::Duration;
 use auth::SecretSlot;
 use cluster_version::Feature;
 use node::{
-    directory::{DestinationsBySecret, Directory, add_destinations},
+    directory::{Directory, add_destinations},
     grpc_metadata::forwarded_not_leader_status,
-    rbac::requester_name,
+    rbac::{is_admin, requester_name},
     secret_encryption::SecretEncryption,
     shard_router::{ELECTION_WAIT, ShardRouter},
 };
@@ -38,13 +38,14 @@ pub(crate) struct SecretsService {
 impl secrets_server::Secrets for SecretsService {
     async fn set(&self, request: Request<SetSecretRequest>) -> Result<Response<SecretSet>, Status> {
         let by = requester_name(&request, &request.get_ref().by);
+        let by_admin = is_admin(&request);
         let tenant = TenantScope::tenant_of(&request)?.wire_name().to_owned();
         let SetSecretRequest { name, value, .. } = request.into_inner();
         let value =
             value.ok_or_else(|| Status::invalid_argument("the secret's value is missing"))?;
         let slot = SecretSlot::Secret { tenant: &tenant, name: &name };
         let value = Some(self.encryption.protect(slot, value.text).await?);
-        self.change(SetSecret { name, value, by, tenant }).await?;
+        self.change(SetSecret { name, value, by, tenant, by_admin }).await?;
         Ok(Response::new(SecretSet {}))
     }
 
@@ -53,9 +54,10 @@ impl secrets_server::Secrets for SecretsService {
         request: Request<RemoveSecretRequest>,
     ) -> Result<Response<SecretRemoved>, Status> {
         let by = requester_name(&request, &request.get_ref().by);
+        let by_admin = is_admin(&request);
         let tenant = TenantScope::tenant_of(&request)?.wire_name().to_owned();
         let name = request.into_inner().name;
-        self.change(SetSecret { name, value: None, by, tenant }).await?;
+        self.change(SetSecret { name, value: None, by, tenant, by_admin }).await?;
         Ok(Response::new(SecretRemoved {}))
     }
 
@@ -99,7 +101,7 @@ impl SecretsService {
 }
 
 fn list_secrets(directory: &Directory, scope: &TenantScope) -> SecretList {
-    let mut destinations = DestinationsBySecret::new();
+    let mut destinations = directory.former_secret_destinations().clone();
     config::documents_with_secrets(directory.document_store())
         .for_each(|document| add_destinations(&mut destinations, document));
     let info = directory.secrets(scope.tenant()).map(|row| SecretInfo {

@@ -11,13 +11,24 @@ use proto::v1::{
 /// The most users whom one warning names.
 const NAMES_MAX: usize = 10;
 
+/// What it means if a change creates a user who was deleted.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub enum DeletedUsers {
+    /// It may be another person.
+    #[default]
+    Unknown,
+    /// It is the same person, but a rollback may have been meant for something else.
+    RolledBack,
+    /// It is the same person, and somebody has decided that they return.
+    Reactivated,
+}
+
 /// What one change is checked against.
 pub(crate) struct UserChecks<'a> {
     pub(crate) users: &'a AuthConfigSnapshot,
     /// The person who makes the change, unless a token or a certificate does.
     pub(crate) person: Option<&'a AuthenticatedUser>,
-    /// True if the change says that the deleted users in it are the same people.
-    pub(crate) restores_users: bool,
+    pub(crate) deleted_users: DeletedUsers,
 }
 
 impl UserChecks<'_> {
@@ -39,6 +50,15 @@ impl UserChecks<'_> {
         }
 
         let stored = &self.users.documents;
+        let centres = plan
+            .removals
+            .iter()
+            .filter(|key| key.kind.name == "Centre")
+            .filter_map(|key| stored.get(key));
+        let removed: Vec<_> = centres
+            .flat_map(|it| self.check_policy(it, &Centre::default()).unwrap_or_default())
+            .collect();
+        plan.warnings.extend(removed);
         let deactivated =
             plan.upserts.iter().filter(|it| config::is_deactivated(it)).filter_map(config::key);
         let leavers =
@@ -52,12 +72,16 @@ impl UserChecks<'_> {
     /// pipeline keeps working.
     fn check_name(&self, user: &mut Document) -> Result<Vec<DocumentError>, Box<DocumentError>> {
         let former = self.users.accounts.former_users.get(&user.tenant, name_of(user));
-        let Some(former) = former.filter(|_| !self.restores_users) else { return Ok(Vec::new()) };
+        let Some(former) = former.filter(|_| self.deleted_users != DeletedUsers::Reactivated)
+        else {
+            return Ok(Vec::new());
+        };
         let FormerUser { name, had_left, .. } = former;
 
         let difference = differing_field(former, user);
         let has_policy = self.users.documents.login_policy_of(&user.tenant).is_some();
-        if difference.is_some() || self.person.is_some() || has_policy {
+        let is_doubtful = difference.is_some() || self.person.is_some() || has_policy;
+        if is_doubtful && self.deleted_users == DeletedUsers::Unknown {
             let detail =
                 difference.map(|field| format!(", who had another {field}")).unwrap_or_default();
             let message = format!("the name and its history belong to a deleted user{detail}");
@@ -70,10 +94,10 @@ impl UserChecks<'_> {
 
         let mut message = "this brings a deleted user back, with their history".to_owned();
         if let Some(Kind::Agent(agent)) = &mut user.kind
-            && *had_left
+            && (*had_left || has_policy)
         {
             agent.deactivated = true;
-            message += "; they had left, so they stay deactivated";
+            message += "; they stay deactivated until you reactivate them";
         }
         Ok(vec![about(user, "name", message)])
     }
@@ -135,11 +159,9 @@ impl UserChecks<'_> {
         }
 
         let mut warnings = Vec::new();
-        if policy.require_sso && policy.emergency_accounts.is_empty() {
-            warnings.push(about(
-                "without emergency_accounts, only cordctl works while the SSO provider is down"
-                    .to_owned(),
-            ));
+        if self.users.lacks_emergency_access(tenant, policy) {
+            let message = "no emergency account has a login password, so only cordctl works while the SSO provider is down";
+            warnings.push(about(message.to_owned()));
         }
         let users = stored
             .of_kind_named("Agent")

@@ -25,6 +25,7 @@ use node_api_config::{
     config_change::{ConfigChangeOptions, CurrentConfig},
     config_edit_permissions::ConfigEditPermissions,
     config_manager::ConfigManager,
+    user_changes::DeletedUsers,
 };
 use proto::v1::{
     AccessList, Agent, ApplyReply, Document, DocumentError, FormerUser, GetPasswordLinkRequest,
@@ -202,16 +203,26 @@ impl UsersService {
         let plan = move |current: &CurrentConfig| {
             let user = key.and_then(|key| current.documents.get(&key));
             let is_in_scope = |tenant: &str| scope.includes(TenantName::new(tenant));
-            let unknown = DocumentError { field: "name".to_owned(), ..DocumentError::default() };
-            let Some(user) = user else {
+            let Some(user) = user.filter(|it| is_in_scope(&it.tenant)) else {
                 let former =
                     current.users.iter().flat_map(|it| it.accounts.former_users.named(&deleted));
-                let former = former.filter(|it| !deactivated && is_in_scope(&it.tenant));
-                let last = former.max_by_key(|it| it.deleted_at_ms).ok_or_else(|| vec![unknown])?;
-                return plan_return(current, last);
+                let former: Vec<_> =
+                    former.filter(|it| !deactivated && is_in_scope(&it.tenant)).collect();
+                let message = match former.as_slice() {
+                    [] => "",
+                    [only] if user.is_none() => return plan_return(current, only),
+                    [_] => {
+                        "the deleted user cannot return, because another tenant now uses the name"
+                    }
+                    _ => {
+                        "several tenants have a deleted user of this name; select one with --tenant"
+                    }
+                };
+                return Err(vec![DocumentError {
+                    message: message.to_owned(),
+                    ..DocumentError::default()
+                }]);
             };
-            let user =
-                Some(user).filter(|it| is_in_scope(&it.tenant)).ok_or_else(|| vec![unknown])?;
             let mut plan = config::plan_user_status(&current.documents, user, deactivated);
             if !deactivated {
                 plan.warnings.extend(reactivation_warning(&current.documents, user));
@@ -222,7 +233,7 @@ impl UsersService {
             by,
             editor,
             note,
-            restores_users: true,
+            deleted_users: DeletedUsers::Reactivated,
             ..ConfigChangeOptions::default()
         };
         let reply = Box::pin(self.config.change_as_leader(options, plan)).await?;
@@ -230,7 +241,7 @@ impl UsersService {
         // A client must not have to look into a successful response to learn that nothing happened.
         match reply.errors.first() {
             None => Ok(reply),
-            Some(error) if error.field == "name" => {
+            Some(error) if error.message.is_empty() => {
                 Err(not_found_status("agent", &name, "agent list"))
             }
             Some(error) => Err(Status::permission_denied(error.message.clone())),

@@ -70,7 +70,10 @@ impl Directory {
         let Some(document::Kind::Agent(user)) = found.and_then(|it| it.kind.as_ref()) else {
             return Err(reject(RejectionCode::UnknownAgent, "there is no such agent"));
         };
-        if by_operator && is_privileged(user.role()) {
+        if by_operator
+            && (is_privileged(user.role())
+                || self.documents.is_emergency_account(tenant_key, agent))
+        {
             return Err(reject(RejectionCode::Invalid, OPERATOR_REFUSAL));
         }
         Ok(user)

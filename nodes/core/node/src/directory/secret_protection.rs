@@ -47,6 +47,11 @@ impl SecretProtection {
             is_purged: snapshot.is_purged,
         }
     }
+
+    /// Forgets where a secret was sent that has been replaced or removed.
+    pub(super) fn forget(&mut self, tenant_and_name: &(String, String)) {
+        self.former_destinations.remove(tenant_and_name);
+    }
 }
 
 /// Adds where a document sends its secrets.

@@ -95,7 +95,7 @@ impl Directory {
     }
 
     pub(super) fn set_secret(&mut self, set: SetSecret) -> Result<(), Rejection> {
-        let SetSecret { name, value, by, tenant } = set;
+        let SetSecret { name, value, by, tenant, by_admin } = set;
         let why = "secrets require cluster version 11; run `cordctl upgrade finish`";
         self.require(Feature::Secrets, why)?;
         let tenant = self.secret_owner(&tenant).to_owned();
@@ -105,6 +105,26 @@ impl Directory {
                 "there is no such tenant; run `cordctl tenant list` to see the tenants",
             ));
         }
+        if !by_admin && config::signs_audit_events(&self.documents, &tenant, &name) {
+            let why =
+                "only an admin may change this secret, because it signs the audit log's events";
+            return Err(reject(RejectionCode::Invalid, why));
+        }
+        let key = (tenant.clone(), name.clone());
+        self.replace_secret(tenant, name, value, by)?;
+        if by_admin {
+            self.secret_protection.forget(&key);
+        }
+        Ok(())
+    }
+
+    fn replace_secret(
+        &mut self,
+        tenant: String,
+        name: String,
+        value: Option<SecretValue>,
+        by: String,
+    ) -> Result<(), Rejection> {
         let Some(value) = value else {
             let removed = self.secrets.0.remove(&(tenant, name));
             return removed.map(drop).ok_or_else(|| {
@@ -197,7 +217,13 @@ mod tests {
         value: Option<&str>,
     ) -> Result<(), Rejection> {
         let value = value.map(|text| SecretValue { text: text.into(), ..SecretValue::default() });
-        let set = SetSecret { name: name.into(), value, by: "anna".into(), tenant: tenant.into() };
+        let set = SetSecret {
+            name: name.into(),
+            value,
+            by: "anna".into(),
+            tenant: tenant.into(),
+            by_admin: true,
+        };
         directory.apply(DirectoryEntry { at_ms: 7, id: None, kind: Some(Kind::SetSecret(set)) })
     }
 

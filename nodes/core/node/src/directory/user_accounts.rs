@@ -2,14 +2,18 @@
 //! the credentials of those who leave, and audits changes of their rights (ADR 0165). It also applies
 //! the log entries for TOTP seeds and activity.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use api_types::TenantName;
 use auth::{API_TOKEN_USER_PREFIX, WALLBOARD_USER_PREFIX};
 use cluster_version::Feature;
+use config::DocumentStore;
 use proto::v1::{
-    Agent, Audit, Document, RecordActivity, Rejection, RejectionCode, SetTotpSeed, TotpSeed,
-    UserActivity, UserRole, document,
+    Agent, Audit, Document, LoginPolicy, RecordActivity, Rejection, RejectionCode, SetTotpSeed,
+    TotpSeed, UserActivity, UserRole, document,
 };
 
 use super::{Directory, reject};
@@ -55,9 +59,13 @@ impl UserChange {
     }
 
     /// Says how the user's rights have changed, unless they have not or a plain agent was added.
-    fn describe(&self) -> Option<String> {
+    fn describe(&self, was_deleted: bool) -> Option<String> {
         let plain = rights(&Agent::default());
         let text = match self.agents() {
+            [None, Some(new)] if was_deleted && new.deactivated => {
+                format!("restored as {}, but deactivated", rights(new))
+            }
+            [None, Some(new)] if was_deleted => format!("restored as {}", rights(new)),
             [None, Some(new)] if rights(new) != plain => format!("created as {}", rights(new)),
             [Some(old), None] => format!("deleted, was {}", rights(old)),
             [Some(old), Some(new)] => {
@@ -88,6 +96,29 @@ fn rights(agent: &Agent) -> String {
     }
 }
 
+/// Describes a login policy, such as `(SSO required, idle timeout 15 min)`.
+fn rules(policy: Option<&LoginPolicy>) -> String {
+    let Some(policy) = policy else { return "none".to_owned() };
+    let rules = [
+        (policy.require_sso, "SSO required".to_owned()),
+        (
+            !policy.emergency_accounts.is_empty(),
+            format!("emergency accounts {}", policy.emergency_accounts.join(" ")),
+        ),
+        (true, format!("TOTP {}", if policy.require_totp { "required" } else { "not required" })),
+        (policy.allow_sip_passwords, "SIP passwords allowed".to_owned()),
+        (policy.allow_common_passwords, "common passwords allowed".to_owned()),
+        (
+            policy.idle_timeout_minutes > 0,
+            format!("idle timeout {} min", policy.idle_timeout_minutes),
+        ),
+        (policy.session_hours_max > 0, format!("sessions of {} h", policy.session_hours_max)),
+    ];
+    let rules: Vec<String> =
+        rules.into_iter().filter_map(|(is_set, text)| is_set.then_some(text)).collect();
+    format!("({})", rules.join(", "))
+}
+
 fn agent_in(document: &Document) -> Option<&Agent> {
     if let Some(document::Kind::Agent(agent)) = &document.kind { Some(agent) } else { None }
 }
@@ -105,9 +136,11 @@ impl Directory {
         }
         let mut descriptions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for change in changes {
+            let (tenant, name) = change.tenant_and_name();
+            let was_deleted = self.accounts.former_users.get(tenant, name).is_some();
             self.follow_user(change);
-            if let Some(description) = change.describe() {
-                descriptions.entry(change.tenant_and_name().0).or_default().push(description);
+            if let Some(description) = change.describe(was_deleted) {
+                descriptions.entry(tenant).or_default().push(description);
             }
         }
 
@@ -116,16 +149,38 @@ impl Directory {
             for users in
                 all.chunks(if all.len() > SINGLE_RECORDS_MAX { USERS_PER_RECORD } else { 1 })
             {
-                let record = Audit {
-                    who: by.to_owned(),
-                    method: "Users.ChangeAccess".to_owned(),
-                    subject: format!("tenant {tenant}, {}", users.join("; ")),
-                    outcome: "done".to_owned(),
-                    ..Audit::default()
-                };
-                self.write_own_audit(record);
+                self.audit_access(by, format!("tenant {tenant}, {}", users.join("; ")));
             }
         }
+    }
+
+    /// Audits the changes of login policies, which auditors cannot read in the configuration.
+    pub(super) fn follow_policies(&mut self, before: &DocumentStore, by: &str) {
+        let centres = before.of_kind_named("Centre").chain(self.documents.of_kind_named("Centre"));
+        let tenants: BTreeSet<String> = centres.map(|centre| centre.tenant.clone()).collect();
+        for tenant in tenants {
+            let [old, new] = [before, &self.documents].map(|it| it.login_policy_of(&tenant));
+            if old != new {
+                let tenant = TenantName::new(&tenant).display_name();
+                let subject = format!(
+                    "tenant {tenant}, login policy: changed from {} to {}",
+                    rules(old),
+                    rules(new)
+                );
+                self.audit_access(by, subject);
+            }
+        }
+    }
+
+    fn audit_access(&mut self, by: &str, subject: String) {
+        let method = "Users.ChangeAccess".to_owned();
+        self.write_own_audit(Audit {
+            who: by.to_owned(),
+            method,
+            subject,
+            outcome: "done".to_owned(),
+            ..Audit::default()
+        });
     }
 
     fn follow_user(&mut self, change: &UserChange) {

@@ -53,6 +53,9 @@ use crate::{
 ///
 /// - `database`: The `records`, `first` and `last` of the copy in the history database, or `null` if
 ///   there is none. The other fields describe the latest entries, which the nodes keep.
+///
+/// - `warnings`: What may be tampering, but has harmless causes too. A scheduled check should
+///   report them.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct AuditArgs {

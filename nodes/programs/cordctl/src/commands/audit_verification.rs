@@ -33,6 +33,7 @@ struct AuditChainVerification {
     /// previous entry.
     wrong: Vec<u64>,
     database: Option<StoredRange>,
+    warnings: Vec<String>,
 }
 
 #[derive(Default, Clone, Copy, Serialize)]
@@ -77,6 +78,7 @@ pub(super) async fn run(
     if let Some(expired_before_ms) = read_database(&mut chain, cluster).await? {
         let warnings = chain.finish(expired_before_ms).map_err(broken)?;
         warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        verification.warnings = warnings;
         verification.database = Some(chain.range);
     }
 
@@ -211,6 +213,7 @@ fn verify_chain(lines: &[AuditLine]) -> AuditChainVerification {
         hash: lines.last().map(|line| hex(&line.hash)).unwrap_or_default(),
         wrong,
         database: None,
+        warnings: Vec::new(),
     }
 }
 

@@ -40,7 +40,7 @@ pub(crate) enum SecretCommand {
     ///
     /// - `key_id`: The fingerprint of the key that encrypts the secret, or `null` if none does.
     ///
-    /// - `destinations`: What the documents use the secret for, and where they send it.
+    /// - `destinations`: What the secret is used for, and where it may be sent.
     List,
     /// Create or replace a secret, reading its value from stdin or a file.
     ///

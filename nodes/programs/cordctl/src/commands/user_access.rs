@@ -100,7 +100,7 @@ pub(super) async fn run(
             let request = ResetTotpRequest { name: name.clone() };
             cluster.send("agent reset-totp", request, UsersClient::reset_totp).await?;
             let message = format!(
-                "the authenticator app of {name} was removed; they set one up at their next login"
+                "{name} now has no authenticator app, and sets one up at the next login that needs it"
             );
             (name, message)
         }

@@ -11,6 +11,8 @@ use crate::model::{
 };
 use crate::yaml::parse_diagnostics::{QuotedInput, path_segment};
 
+const AUDIT_PURPOSE: &str = "audit-log";
+
 /// A reference from a submitted configuration document to a stored secret, such as an API key.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SecretReference {
@@ -69,6 +71,15 @@ pub fn secret_destinations(document: &Document) -> Vec<SecretDestination<'_>> {
     secret_fields(document).into_iter().map(describe).collect()
 }
 
+/// Returns whether a secret is the signing key of a webhook that receives the audit log.
+#[must_use]
+pub fn signs_audit_events(store: &DocumentStore, tenant: &str, secret: &str) -> bool {
+    let webhooks = store.of_kind_named("Webhook").filter(|it| it.tenant == tenant);
+    webhooks
+        .flat_map(|it| secret_destinations(it))
+        .any(|it| it.secret == secret && it.destination == AUDIT_PURPOSE)
+}
+
 /// Returns the purpose of the secret in a field, and the URL or host that receives it.
 fn destination_of<'a>(document: &'a Document, field: &str) -> (&'static str, Option<&'a str>) {
     let (purpose, server) = match &document.kind {
@@ -96,6 +107,11 @@ fn destination_of<'a>(document: &'a Document, field: &str) -> (&'static str, Opt
             ("email.smtp.secret", Some(email)) => ("mail", email.smtp.as_ref().map(|it| &it.host)),
             (_, Some(email)) => ("mail", email.oauth.as_ref().map(|it| &it.token_url)),
         },
+        Some(document::Kind::Webhook(webhook))
+            if webhook.events.iter().any(|it| it.starts_with("audit.")) =>
+        {
+            (AUDIT_PURPOSE, None)
+        }
         _ => ("webhook", None),
     };
     (purpose, server.map(String::as_str))

@@ -99,6 +99,8 @@ pub(super) fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::R
     cli.wait("call list --ended", json!([{ "call": call }]))?;
     cli.expect("agent logout anna", json!({ "state": "logged-out" }))?;
     cli.run("agent reset-sso anna")?;
+    cli.run("agent reset-totp anna")?;
+    cli.run("agent access")?;
     cli.expect("agent set-password anna --clear", json!({ "name": "anna", "done": "cleared" }))?;
     cli.expect("agent invite anna --link-only", json!([{ "name": "anna", "sent": false }]))?;
     cli.expect("agent deactivate anna", json!({ "changes": [{ "action": "changed" }] }))?;

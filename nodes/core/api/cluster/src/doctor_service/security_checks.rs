@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use api_types::TenantName;
 use auth::AuthConfigSnapshot;
 use health::checks::Check;
 use node::{directory::Directory, monotonic_clock::now_ms, secret_encryption::NodeKeys};
@@ -32,7 +33,34 @@ impl DoctorService {
         };
         let mut results = spawn_blocking(move || check_users(&users)).await.unwrap_or_default();
         results.push(check_keys(&keys, &self.encryption.keys_of_nodes().await));
+        results.extend(self.check_missing_secrets().await);
         results
+    }
+
+    /// A restore brings no secret back, and nothing else shows a lookup's or the SSO client's.
+    async fn check_missing_secrets(&self) -> Option<CheckResult> {
+        let read = |directory: &Directory| {
+            let used: BTreeSet<_> = config::secrets_in_use(directory.document_store()).collect();
+            let used = used.into_iter().map(|(tenant, name)| (TenantName::new(tenant), name));
+            let used = used.map(|(tenant, name)| {
+                (tenant.into_owned(), name.to_owned(), directory.secret(tenant, name))
+            });
+            used.filter(|(.., access)| access.value.is_none()).collect::<Vec<_>>()
+        };
+        let mut missing = Vec::new();
+        for (tenant, name, access) in
+            self.querier.shards.queries().read_local_directory(read).await?
+        {
+            if missing.len() < NAMES_MAX
+                && self.contexts.secret(tenant.as_ref(), &name, access).await.is_none()
+            {
+                missing.push(format!("{}/{name}", tenant.display_name()));
+            }
+        }
+        let message = format!("documents use secrets that do not exist: {}", missing.join(", "));
+        let warning = Check::Security
+            .warning(message, "Store them with `cordctl secret set`. See docs/secrets.md.");
+        (!missing.is_empty()).then(|| CheckResult { target: "secrets".to_owned(), ..warning })
     }
 }
 
@@ -42,7 +70,7 @@ fn check_users(users: &AuthConfigSnapshot) -> Vec<CheckResult> {
     let mut results = Vec::new();
     for tenant in tenants {
         let mut warn = |message: String, remedy| {
-            let target = api_types::TenantName::new(tenant).display_name().to_owned();
+            let target = TenantName::new(tenant).display_name().to_owned();
             results.push(CheckResult { target, ..Check::Security.warning(message, remedy) });
         };
         match users.documents.login_policy_of(tenant) {
@@ -57,6 +85,10 @@ fn check_users(users: &AuthConfigSnapshot) -> Vec<CheckResult> {
                     "the login policy allows SIP passwords or common passwords".to_owned(),
                     remedy,
                 );
+            }
+            Some(policy) if users.lacks_emergency_access(tenant, policy) => {
+                let remedy = "Give an active user in `emergency_accounts` a login password. See docs/login-policy.md.";
+                warn("SSO is required, and no emergency account can log in".to_owned(), remedy);
             }
             Some(_) => {}
         }

@@ -4,7 +4,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use api_types::TenantName;
-use auth::{FailedLogin, SecondFactor, SecretSlot, VerifiedLogin};
+use auth::{FailedLogin, LoginMethod, SecondFactor, SecretSlot, VerifiedLogin};
 use proto::v1::{LogInRequest, Session, SetTotpSeed, TotpChallenge, directory_entry::Kind};
 use tonic::{Code, Request, Response, Status};
 
@@ -71,6 +71,8 @@ impl DeskService {
 
         let (user, token) = login.begin_session(now_ms())?;
         self.authenticator.note_activity(&user, step, now_ms());
+        let is_sip_password = user.session.method == Some(LoginMethod::SipPassword);
+        let action = if is_sip_password { "log in with the SIP password" } else { action };
         self.audit.succeed(&user, action, from);
         Ok(self.session(&user, token, user.session.until_ms)?)
     }

@@ -70,7 +70,13 @@ impl UsersService {
         let value = Some(self.config.encryption.protect(slot, text).await?);
         self.config
             .querier
-            .commit(Kind::SetSecret(SetSecret { name: name.clone(), value, by, tenant }))
+            .commit(Kind::SetSecret(SetSecret {
+                name: name.clone(),
+                value,
+                by,
+                tenant,
+                by_admin: true,
+            }))
             .await?;
         Ok(SsoSecretSet { name })
     }
