@@ -1,14 +1,15 @@
 //! Copies what Cordboard has stored about the day into the ledger, where the verdicts compare it with
 //! what the callers noted.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, process::Command};
 
 use anyhow::{Context as _, bail, ensure};
 use tests::{fixtures::conversation_fixture::ConversationClient, http_client};
 
 use crate::{
-    installation::{Installation, WEB_PORT, retry},
+    installation::{Installation, SMS_CALLBACK_KEY, WEB_PORT, retry},
     ledger::{Entry, Event, Ledger, OPERATOR},
+    sandbox::SCRATCH,
     verdicts,
 };
 
@@ -63,6 +64,29 @@ pub(crate) fn copy_quality_reports(
         ledger.write(OPERATOR, Event::ReportedDrop { caller, cause });
     }
     Ok(())
+}
+
+/// Checks the audit log and the nodes' disks, as a security officer would after the day's faults.
+pub(crate) fn review_security(installation: &Installation, ledger: &Ledger) {
+    let cluster = &installation.cluster;
+    let audit_log = retry("the database has the whole audit log", || {
+        let verified = cluster.cordctl("audit --verify")?;
+        ensure!(verified["database"]["records"] == verified["last"], "{verified}");
+        Ok(())
+    });
+    let disks = retry("no disk has a readable secret", || {
+        let mut search = Command::new("grep");
+        let found = search
+            .args(["-rlF", "-D", "skip", SMS_CALLBACK_KEY])
+            .arg(format!("{SCRATCH}/disks"))
+            .output()?;
+        ensure!(found.stdout.is_empty(), "{}", String::from_utf8_lossy(&found.stdout));
+        Ok(())
+    });
+    for result in [audit_log, disks] {
+        let problem = result.err().map(|error| format!("{error:#}")).unwrap_or_default();
+        ledger.write(OPERATOR, Event::Reviewed { problem });
+    }
 }
 
 /// `lengths_ms` has the recordings that were downloaded already.

@@ -53,6 +53,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
         installation.cluster.cordctl("status")?.to_string(),
     )?;
     audit::copy_history(&installation, token, ledger)?;
+    audit::review_security(&installation, ledger);
     audit::copy_quality_reports(&stage.api, ledger)
 }
 

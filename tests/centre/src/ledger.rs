@@ -59,6 +59,7 @@ pub(crate) enum Event {
     CutOff { cause: String },
     Ranked { kind: String, name: String, mos_x100: u64 },
     ReportedDrop { caller: String, cause: String },
+    Reviewed { problem: String },
     Failed { error: String },
 }
 

@@ -27,7 +27,7 @@ use tests::{
 
 pub(crate) use self::{
     adviser::{ADVISER, ADVISER_NUMBER, advise},
-    agent::{AGENTS, Agent, PASSWORD, work},
+    agent::{AGENTS, Agent, LOGIN_PASSWORD, PASSWORD, work},
     customer::{call_in, visit, wait_in_queue},
     emergency::call_emergency_services,
     field_team::{FIELD_TEAM, work_in_the_field},

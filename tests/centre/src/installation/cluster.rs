@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     env, fs,
     path::{Path, PathBuf},
-    process::Command,
+    process::{Command, Stdio},
 };
 
 use anyhow::{Context as _, ensure};
@@ -67,6 +67,11 @@ impl Cluster {
                 mount_disk(id)?;
                 let clock = FakeClock::new(format!("{SCRATCH}/{id}.clock").into())?;
                 machine.environment = clock_environment(&clock);
+                // Unlike a flag, the variable does not keep an earlier release from starting.
+                fs::write(format!("{SCRATCH}/secrets.key"), "5e".repeat(32))?;
+                machine
+                    .environment
+                    .push(("CORDBOARD_SECRETS_KEY".into(), format!("{SCRATCH}/secrets.key")));
                 clocks.insert(id, clock);
             } else {
                 machine.environment.clone_from(&store);
@@ -87,8 +92,20 @@ impl Cluster {
 
     /// Runs `cordctl` with arguments that contain no spaces, and returns its JSON, if any.
     pub(crate) fn cordctl(&self, arguments: &str) -> anyhow::Result<Value> {
+        self.cordctl_with_input(arguments, Stdio::null())
+    }
+
+    pub(crate) fn cordctl_with_input(
+        &self,
+        arguments: &str,
+        input: Stdio,
+    ) -> anyhow::Result<Value> {
         let mut command = Command::new(&self.cordctl);
-        command.args(&self.admin_flags).args(["-o", "json"]).args(arguments.split_whitespace());
+        command
+            .stdin(input)
+            .args(&self.admin_flags)
+            .args(["-o", "json"])
+            .args(arguments.split_whitespace());
         let output = command.env("NO_COLOR", "1").output()?;
         ensure!(
             output.status.success(),

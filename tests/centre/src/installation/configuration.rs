@@ -11,7 +11,7 @@ use super::{Cluster, Installation, Services, retry, services::SERVICES_HOST};
 use crate::{
     ledger::Phone,
     options::Options,
-    people::{ADVISER, ADVISER_NUMBER, FIELD_TEAM, PASSWORD, PROMPTS},
+    people::{ADVISER, ADVISER_NUMBER, FIELD_TEAM, LOGIN_PASSWORD, PASSWORD, PROMPTS},
     sandbox::SCRATCH,
 };
 
@@ -66,6 +66,11 @@ pub(crate) fn configure(
         documents.push(document.to_string());
     }
     apply(cluster, &documents.join("\n---\n"))?;
+    fs::write(format!("{SCRATCH}/secret"), LOGIN_PASSWORD)?;
+    for agent in options.agents() {
+        let password = fs::File::open(format!("{SCRATCH}/secret"))?.into();
+        cluster.cordctl_with_input(&format!("agent set-password {}", agent.name), password)?;
+    }
 
     if !options.has_old_system() {
         return Ok(());
@@ -113,6 +118,8 @@ pub(crate) fn set_retention(cluster: &Cluster, extra_days: u32) -> anyhow::Resul
     });
     if cluster.is_current {
         centre["media_timeout_seconds"] = json!(15);
+        centre["login_policy"] = json!({ "idle_timeout_minutes": 5 });
+        centre["audit_retention_days"] = json!(30 + extra_days);
     }
     // Recording is refused until a worker has connected.
     retry("the Centre is applied", || apply(cluster, &centre.to_string()))

@@ -13,6 +13,7 @@ use super::{
 use crate::ledger::{EndReason, Event, Phone, Purpose};
 
 pub(crate) const PASSWORD: &str = "a-long-secret";
+pub(crate) const LOGIN_PASSWORD: &str = "lantern-gravel-oboe";
 pub(crate) const AGENTS: [Agent; 14] = [
     Agent { name: "berta", phone: Phone::Baresip, queues: &["support"], skills: &[] },
     Agent { name: "carl", phone: Phone::Chromium, queues: &["support"], skills: &[] },

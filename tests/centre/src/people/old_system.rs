@@ -15,7 +15,7 @@ use tests::{
 };
 
 use super::{
-    PASSWORD, Stage,
+    LOGIN_PASSWORD, Stage,
     call::{Call, Handset},
     customer::{FAULT_MS_MAX, MAIN_NUMBER, QUEUE_PATIENCE_MS, choose},
 };
@@ -110,7 +110,7 @@ pub(super) fn send_back(stage: &Stage<'_>, agent: &str, call: &mut Call<'_>) -> 
 /// Uses the agent's own login, so that the account is one that the agent can see.
 fn note_result(stage: &Stage<'_>, agent: &str, customer: &str) -> anyhow::Result<()> {
     let desk = stage.api.desk;
-    let login = json!({ "name": agent, "password": PASSWORD }).to_string();
+    let login = json!({ "name": agent, "password": LOGIN_PASSWORD }).to_string();
     let (head, body) = http_client::post(desk, "/api/Desk/LogIn", "", &login)?;
     let cookie = head.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
     let credentials = format!("Cookie: {}\r\nOrigin: http://{desk}", cookie.context(body)?);

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use tests::condition_polling::unix_ms;
 
 use super::{
-    PASSWORD, Stage,
+    LOGIN_PASSWORD, PASSWORD, Stage,
     agent::Agent,
     call::{PACKET_MS, PACKET_SAMPLES, SILENCE_MS},
     hearing::Ear,
@@ -49,7 +49,9 @@ pub(crate) fn work_at_home(
     mut script: Command,
 ) -> anyhow::Result<()> {
     let hz = stage.voices.borrow(agent.name).context("no voice is free")?;
-    script.args([agent.name, PASSWORD, &hz.to_string()]);
+    let password =
+        if agent.phone == crate::ledger::Phone::Chromium { LOGIN_PASSWORD } else { PASSWORD };
+    script.args([agent.name, password, &hz.to_string()]);
     let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
     let (input, output) = child.stdin.take().zip(child.stdout.take()).context("no pipes")?;
 

@@ -128,3 +128,12 @@ fn affects_nodes(fault: Fault) -> bool {
         | Fault::GatewaysCutOff => false,
     }
 }
+
+pub(super) fn security_review_passes(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for entry in day.entries {
+        if let Event::Reviewed { problem } = &entry.event {
+            verdict.check(problem.is_empty(), || problem.clone());
+        }
+    }
+    verdict.is_skipped = verdict.cases == 0;
+}
