@@ -53,6 +53,8 @@ pub enum CapturedEventKind {
 /// Tracks whether a leg's remote party sends audio.
 #[derive(Debug, Default)]
 pub(crate) struct RtpActivity {
+    /// True from a failover until the next packet.
+    pub(crate) is_resumed: bool,
     /// True from a comfort noise packet until the next audio.
     is_suppressing_silence: bool,
     /// The latest time at which audio arrived or was not expected.
@@ -67,6 +69,7 @@ pub(crate) struct RtpActivity {
 impl RtpActivity {
     /// Continues the stream of a party that has been sending to another gateway.
     pub(crate) const fn resume(&mut self, now_ms: u64, pauses_silently: bool) {
+        self.is_resumed = true;
         self.last_packet_ms = Some(now_ms);
         if pauses_silently {
             self.speech_pauses = SPEECH_PAUSES_MIN;
@@ -74,6 +77,7 @@ impl RtpActivity {
     }
 
     pub(crate) fn receive(&mut self, now_ms: u64, received: ReceivedPacket<'_>) {
+        self.is_resumed = false;
         if let ReceivedPacket::Audio { header, .. } = received
             && let Some((sequence, timestamp)) =
                 self.last_audio.replace((header.sequence, header.timestamp))

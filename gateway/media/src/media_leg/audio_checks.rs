@@ -61,7 +61,9 @@ impl MediaLeg {
         // The next gateway would find a party that has never sent anything just as silent.
         let pause_ms = clock.now_ms.saturating_sub(self.rtp_activity.last_packet_ms()?);
         // The next RTCP packet may yet show that the party is muted.
-        if (RTP_MISSING_MS..RTCP_INTERVAL_MS_MAX).contains(&pause_ms) {
+        let may_send_rtcp =
+            self.rtcp.last_sign_of_life_ms().is_some() || self.rtp_activity.is_resumed;
+        if may_send_rtcp && (RTP_MISSING_MS..RTCP_INTERVAL_MS_MAX).contains(&pause_ms) {
             return None;
         }
 
