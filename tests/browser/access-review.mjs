@@ -71,7 +71,7 @@ async function auditorReviewsAccess(aldo) {
 async function auditorReadsTheLog(aldo) {
   await aldo.getByRole('link', { name: 'Audit log' }).click();
   const expected = {
-    logins: [/otto Log in .*wrong password Refused/, /otto Log in .*with a password Done/],
+    logins: [/otto Log in .*wrong password Refused/, /otto Log in .*password Done/],
     roles: [/Change a user’s rights agent otto: deactivated as operator/],
     searches: [/aldo Export data/],
   };

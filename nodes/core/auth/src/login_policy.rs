@@ -12,7 +12,8 @@ const SESSION_HOURS_DEFAULT: u32 = 7 * 24;
 const GUESSES_LOG10_MIN: f64 = 8.0;
 /// The library's dictionaries are English. These are common in the web application's other languages.
 const COMMON_WORDS: &str = "cordboard changeme passwort kennwort geheim willkommen hallo frühling sommer herbst \
-                            winter пароль привет parol privet";
+                            winter fruehling januar februar märz april mai juni juli august september \
+                            oktober november dezember пароль привет parol privet";
 /// The estimate is slow for long texts, and the start of a password decides whether it is common.
 const ESTIMATED_CHARS_MAX: usize = 48;
 
@@ -167,6 +168,7 @@ mod tests {
             "qwertyuiop",
             "Summer2026",
             "Sommer2027!",
+            "Oktober2026!",
             "Passwort123!",
             "przybylski1",
             "aaaaaaaaaaaa",

@@ -71,6 +71,20 @@ fn policy_closes_sip_and_common_passwords_and_a_leavers_way_back() -> anyhow::Re
     let minutes_left = |field| anyhow::Ok((number(field)? - number("at_ms")?).div_ceil(60_000));
     ensure!((minutes_left("until_ms")?, minutes_left("ends_at_ms")?) == (5, 60), "{session}");
 
+    // An operator cannot take over an emergency account, whatever its role.
+    cluster.apply(&centre("login_policy: { emergency_accounts: [tom] }"))?;
+    set_password(&cluster, "olga", PASSWORD)?;
+    let mut olga = Browser::logged_in(desk, "olga", PASSWORD)?;
+    let (errors, _) =
+        olga.apply("{ kind: Agent, name: tom, title: Tom Przybylski, email: olga@example.com }")?;
+    ensure!(errors.contains("an emergency account"), "{errors}");
+    for (method, request) in [
+        ("Desk/SetPassword", json!({ "name": "tom", "password": PASSWORD })),
+        ("Users/DeactivateUser", json!({ "name": "tom" })),
+    ] {
+        ensure!(olga.call(method, &request)?["code"] == "PermissionDenied", "{method}");
+    }
+
     // Leaving ends the password for good, and shows what the leaver has created.
     let token = json!({ "name": "crm", "role": "viewer" });
     ensure!(root.call("Tokens/CreateToken", &token)?["code"].is_null());

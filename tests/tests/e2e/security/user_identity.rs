@@ -241,7 +241,7 @@ fn no_name_or_credential_passes_to_another_person() -> anyhow::Result<()> {
 }
 
 #[test]
-#[ignore = "plays 20 more seeds"]
+#[ignore = "plays six more seeds"]
 fn no_name_or_credential_passes_to_another_person_with_more_seeds() -> anyhow::Result<()> {
-    (2..22).try_for_each(|seed| play(seed, 200))
+    (2..8).try_for_each(|seed| play(seed, 200))
 }

@@ -82,15 +82,19 @@ impl ConfigEditPermissions {
         let all = upserts.chain(removals).filter(|(key, _)| key.kind.is_user_kind());
         let violations = all.filter_map(|(key, after)| {
             let before = current.get(&key).map(|document| &**document);
-            self.violation(&new_tenants, before, after).map(|(field, message, allowed)| {
-                DocumentError {
+            let is_emergency_account = key.kind.name == "Agent"
+                && before
+                    .or(after)
+                    .is_some_and(|it| current.is_emergency_account(&it.tenant, &key.name));
+            self.violation(&new_tenants, before, after, is_emergency_account).map(
+                |(field, message, allowed)| DocumentError {
                     document: format!("{} {}", key.kind.name, key.name),
                     field: field.to_owned(),
                     message,
                     allowed,
                     ..DocumentError::default()
-                }
-            })
+                },
+            )
         });
         let violations: Vec<DocumentError> = violations.collect();
         if violations.is_empty() { Ok(plan) } else { Err(violations) }
@@ -101,6 +105,7 @@ impl ConfigEditPermissions {
         new_tenants: &BTreeSet<String>,
         before: Option<&Document>,
         after: Option<&Document>,
+        is_emergency_account: bool,
     ) -> Option<(&'static str, String, String)> {
         let is_foreign = |document: &Document| {
             !self.author.may_access(&document.tenant) && !new_tenants.contains(&document.tenant)
@@ -123,7 +128,13 @@ impl ConfigEditPermissions {
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
             access.as_ref().is_some_and(|access| directory::is_privileged(access.0))
         };
-        let escalates = before != after && (is_privileged(&before) || is_privileged(&after));
+        let is_protected = is_emergency_account || is_privileged(&before) || is_privileged(&after);
+        let whom = if is_emergency_account {
+            "an emergency account"
+        } else {
+            "a supervisor, auditor or admin"
+        };
+        let escalates = is_protected && before != after;
         escalates.then(|| {
             let (field, what) = match before.zip(after) {
                 Some((old, new)) if old.6 != new.6 => ("deactivated", "deactivate or reactivate"),
@@ -135,7 +146,7 @@ impl ConfigEditPermissions {
                 }
                 _ => ("role", "change the role or password of"),
             };
-            let message = format!("only an admin may {what} a supervisor, auditor or admin");
+            let message = format!("only an admin may {what} {whom}");
             (field, message, "a change made by an admin".to_owned())
         })
     }

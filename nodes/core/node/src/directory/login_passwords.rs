@@ -10,8 +10,7 @@ use proto::v1::{
 use super::{Directory, INVALID_LINK, reject};
 
 /// The reason for refusing an operator's change of a privileged user's login password.
-pub const OPERATOR_REFUSAL: &str =
-    "only an admin may change the password of a supervisor, auditor or admin";
+pub const OPERATOR_REFUSAL: &str = "only an admin may change the password of a supervisor, auditor or admin, or of an emergency account";
 
 /// Returns whether a role has permissions that an operator lacks. Only an admin may grant such a
 /// role, or change the password of a user who has it.

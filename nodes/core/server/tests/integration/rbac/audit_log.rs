@@ -113,7 +113,9 @@ async fn changes_are_audited_with_user_and_outcome() {
             _ => None,
         })
         .collect();
-    assert_eq!(hashes, list.lines.into_iter().map(|line| line.hash).collect::<Vec<_>>());
+    // The record of this very search may follow.
+    let listed: Vec<_> = list.lines.into_iter().map(|line| line.hash).collect();
+    assert!(hashes.starts_with(&listed) && hashes.len() <= listed.len() + 1, "{hashes:?}");
     node.stop().await;
 }
 
