@@ -45,7 +45,11 @@ impl Browser {
     /// Returns the response, which has a `code` if it is an error.
     pub(super) fn call(&mut self, method: &str, request: &Value) -> anyhow::Result<Value> {
         let path = format!("/api/{method}");
-        let (head, body) = http_client::post(self.desk, &path, &self.cookie, &request.to_string())?;
+        let (head, body) = wait_for("the desk's rate limit admits the request", || {
+            let response = http_client::post(self.desk, &path, &self.cookie, &request.to_string());
+            Some(response)
+                .filter(|it| !it.as_ref().is_ok_and(|(_, body)| body.contains("too many requests")))
+        })??;
         let cookie = head.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
         if let Some(cookie) = cookie.filter(|cookie| !cookie.ends_with('=')) {
             cookie.clone_into(&mut self.cookie);

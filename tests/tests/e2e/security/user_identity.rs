@@ -169,8 +169,11 @@ impl Company {
     fn read_users(&mut self) -> anyhow::Result<()> {
         let list = self.root.call("Admin/GetDocuments", &json!({ "kind": "Agent" }))?;
         self.users.clear();
-        for agent in
-            list["documents"].as_array().context("there is no list")?.iter().map(|it| &it["agent"])
+        for agent in list["documents"]
+            .as_array()
+            .with_context(|| list.to_string())?
+            .iter()
+            .map(|it| &it["agent"])
         {
             let text = |field: &str| agent[field].as_str().unwrap_or_default().to_owned();
             let email = Some(text("email"))
