@@ -34,6 +34,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "webhooks",
         "history",
         "tokens",
+        "tenants",
         "users",
         "scim",
         "audit_log",

@@ -499,14 +499,48 @@ impl CdrOutbox {
             let (tagged, _) = item?;
             let key = &tagged[tagged.len() - KEY_BYTES..];
             let Some(row) = self.records.get(key)? else { continue };
-            let mut rewritten = Vec::with_capacity(row.len());
-            for (other, record) in RowRecordIter(&row) {
-                let new = if other == tag { rewrite(record) } else { None };
-                append_to_row(&mut rewritten, other, new.as_deref().unwrap_or(record));
-            }
-            if rewritten != row {
-                self.records.put(key, &rewritten)?;
-            }
+            self.rewrite_row(key, &row, |other, record| {
+                (other == tag).then(|| rewrite(record))?
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::rewrite_tagged`], for all records of up to `limit` log entries from the index
+    /// `from`. Returns the index at which to continue, if there may be more.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the database fails.
+    pub fn rewrite_from(
+        &self,
+        shard: u32,
+        from: u64,
+        limit: usize,
+        rewrite: &dyn Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> Result<Option<u64>, RaftStoreError> {
+        let bound = |index| OutboxRowKey::key_range(shard, index).0;
+        let rows = self.records.range(&bound(from), &bound(u64::MAX)).take(limit);
+        let mut next = None;
+        for (key, row) in rows.collect::<Result<Vec<_>, _>>()? {
+            self.rewrite_row(&key, &row, |_, record| rewrite(record))?;
+            next = OutboxRowKey::decode(&key).map(|key| key.index + 1);
+        }
+        Ok(next)
+    }
+
+    fn rewrite_row(
+        &self,
+        key: &[u8],
+        row: &[u8],
+        rewrite: impl Fn(&[u8], &[u8]) -> Option<Vec<u8>>,
+    ) -> Result<(), RaftStoreError> {
+        let mut rewritten = Vec::with_capacity(row.len());
+        for (tag, record) in RowRecordIter(row) {
+            append_to_row(&mut rewritten, tag, rewrite(tag, record).as_deref().unwrap_or(record));
+        }
+        if rewritten != row {
+            self.records.put(key, &rewritten)?;
         }
         Ok(())
     }

@@ -76,13 +76,15 @@ fn method_entry(
         list(policy, "scopes").iter().filter_map(Value::as_str).map(scope_variant).collect();
     let flag = |name| option_value(policy, name).as_bool() == Some(true);
     Ok(format!(
-        "Method {{ name: \"{service}/{name}\", roles: &[{}], scopes: &[{}], cluster_wide: {}, certificate_only: {}, wallboard: {}, returns_credentials: {}, lists_personal_data: {:?}, audit: {audit} }}",
+        "Method {{ name: \"{service}/{name}\", roles: &[{}], scopes: &[{}], cluster_wide: {}, certificate_only: {}, wallboard: {}, returns_credentials: {}, units: {}, self_service: {}, lists_personal_data: {:?}, audit: {audit} }}",
         roles.join(", "),
         scopes.join(", "),
         flag("cluster_wide"),
         flag("certificate_only"),
         flag("wallboard"),
         flag("returns_credentials"),
+        flag("units"),
+        flag("self_service"),
         option_value(policy, "lists_personal_data").as_str().unwrap_or_default(),
     ))
 }

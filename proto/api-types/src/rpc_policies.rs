@@ -26,6 +26,10 @@ pub struct Method {
     pub wallboard: bool,
     /// Whether the RPC returns a credential. If so, an API token may not call it.
     pub returns_credentials: bool,
+    /// Whether a user who is limited to business units may call the RPC.
+    pub units: bool,
+    /// Whether a user with a custom role may call the RPC without a scope.
+    pub self_service: bool,
     /// The personal data that the RPC lists in bulk, such as `contacts`, or an empty string.
     pub lists_personal_data: &'static str,
     /// How much the audit log records when this RPC is called.

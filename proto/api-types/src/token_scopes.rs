@@ -197,8 +197,9 @@ mod tests {
     use crate::rpc_policies::{Audit, Role};
 
     /// The RPCs that a token may call only if it has no scopes. `StreamRecords` returns the data of
-    /// many scopes at once.
-    const WITHOUT_SCOPE: [&str; 1] = ["Admin/StreamRecords"];
+    /// many scopes at once, and deleting a tenant removes it.
+    const WITHOUT_SCOPE: [&str; 3] =
+        ["Admin/StreamRecords", "Tenants/DeleteTenant", "Tenants/CancelTenantDeletion"];
 
     #[test]
     fn every_rpc_that_a_token_may_call_has_a_scope() {

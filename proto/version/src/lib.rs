@@ -351,6 +351,10 @@ features! {
     AuditReview = 16,
     /// An agent who has answered a call from their own static contact leaves it in both roles at once.
     StaticContactRelease = 16,
+    /// Documents and roles can belong to business units, and there are custom roles and routing profiles.
+    BusinessUnits = 16,
+    /// A tenant can be suspended and deleted.
+    TenantDeletion = 16,
 }
 
 impl Feature {

@@ -56,6 +56,7 @@ impl_grpc_client! {
     v1::sms_client::SmsClient<Channel> => usize::MAX,
     v1::sounds_client::SoundsClient<Channel> => 4 * MIB,
     v1::staffing_client::StaffingClient<Channel> => 16 * MIB,
+    v1::tenants_client::TenantsClient<Channel> => 4 * MIB,
     v1::tokens_client::TokensClient<Channel> => 4 * MIB,
     v1::transcripts_client::TranscriptsClient<Channel> => usize::MAX,
     v1::users_client::UsersClient<Channel> => 4 * MIB,

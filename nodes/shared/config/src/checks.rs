@@ -20,6 +20,7 @@ pub(crate) mod routing_loops;
 pub(crate) mod secret_references;
 pub(crate) mod stored_passwords;
 pub(crate) mod transfer_permissions;
+pub(crate) mod unit_checks;
 pub(crate) mod unreachable_targets;
 pub(crate) mod user_safety;
 
@@ -44,12 +45,13 @@ pub(crate) fn find_errors(
     mut errors: Vec<DocumentError>,
 ) -> Result<EarlyWarnings, Vec<DocumentError>> {
     errors.extend(change.tenant_errors());
-    errors.extend(change.reference_errors());
+    errors.extend(change.reference_errors(author.units()));
     errors.extend(channel_checks::find_errors(change));
     errors.extend(change.empty_tier_errors());
     errors.extend(change.hidden_extension_errors());
     errors.extend(login_name_conflicts::find_errors(change));
     errors.extend(evaluator_roles::evaluator_errors(change));
+    errors.extend(unit_checks::find_errors(change));
 
     // Agents may share a phone, so a duplicate SIP contact is only a warning.
     let mut shared_phones = Vec::new();
@@ -100,6 +102,7 @@ pub(crate) fn find_warnings(
     warnings.extend(transfer_permissions::toll_fraud_warnings(change));
     warnings.extend(unreachable_targets::find_warnings(change));
     warnings.extend(mandatory_recording::find_warnings(change));
+    warnings.extend(unit_checks::find_warnings(change));
     warnings.extend(early.extensions);
     warnings.extend(early.collisions);
     warnings

@@ -4,6 +4,7 @@ pub(crate) mod agent_parser;
 pub(crate) mod alert_settings;
 pub(crate) mod audio_prompt_yaml;
 pub(crate) mod business_hours;
+mod business_units;
 pub(crate) mod campaigns;
 pub(crate) mod categories;
 mod channel_settings;

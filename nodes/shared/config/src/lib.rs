@@ -63,6 +63,8 @@ pub use model::scim_index::ScimIndex;
 pub use model::scim_keys::{ScimKey, scim_record};
 pub use model::scim_rules::{follow_groups, is_protected_from_scim, scim_access};
 pub use model::temporary_assignments::is_temporary_change;
+pub use model::unit_fields::{granted_units, is_above_agent, recorded_team};
+pub use model::user_rights::{DocumentAccess, RoleLimits};
 pub use plans::ConfigChangePlan;
 pub use plans::assignment_changes::{
     plan_assignments, plan_early_end, plan_expiry, required_skills,
@@ -74,9 +76,11 @@ pub use plans::document_deletion::{draining_queues, plan_queue_drain, plan_remov
 pub use plans::flow_drafts::{DraftSummary, check_draft, draft_bytes, plan_draft};
 pub use plans::mobile_forwarding::{is_mobile_change, plan_mobile_forwarding};
 pub use plans::other_tenants::describe_changes_outside;
+pub use plans::retired_names::retire_names;
 pub use plans::shortened_retention::ShortenedRetention;
 pub use plans::single_document::{etag, etag_after, merge_patch};
 pub use plans::submitted_files::format_error;
+pub use plans::unit_boundary::keep_within_units;
 pub use plans::user_status::{is_deactivated, plan_user_status, restored_user};
 pub use values::address_syntax::{REALM, hash_password, is_host_pattern, is_mail_address};
 pub use values::country_dial_plans::{country_of_number, find_country};

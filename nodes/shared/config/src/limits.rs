@@ -65,6 +65,8 @@ pub const FORWARDING_NUMBERS_MAX: usize = 100;
 /// Maximum number of phone numbers and prefixes in one `Region` document, which groups caller IDs
 /// for routing conditions.
 pub const REGION_NUMBERS_MAX: usize = 10_000;
+/// Maximum number of phone numbers and prefixes in one `Unit` document.
+pub const UNIT_NUMBERS_MAX: usize = 1_000;
 /// Maximum number of conditional routes (`route.first`) per inbound phone number.
 pub const CONDITIONAL_ROUTES_MAX: usize = 64;
 /// Maximum length of a dialled number or caller ID, in characters.

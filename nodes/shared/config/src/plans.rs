@@ -9,10 +9,13 @@ pub(crate) mod document_deletion;
 pub(crate) mod flow_drafts;
 pub(crate) mod mobile_forwarding;
 pub(crate) mod other_tenants;
+pub(crate) mod retired_names;
 pub(crate) mod scim_ownership;
 pub(crate) mod shortened_retention;
 pub(crate) mod single_document;
 pub(crate) mod submitted_files;
+pub(crate) mod unit_boundary;
+mod unit_defaults;
 pub(crate) mod user_status;
 
 use api_types::v1::{Document, DocumentChange, DocumentError};

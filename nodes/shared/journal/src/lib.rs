@@ -232,4 +232,11 @@ impl Journal {
     fn tenant(&mut self, name: &str) -> &mut TenantJournal {
         self.tenants.entry(name.to_owned()).or_default()
     }
+
+    /// Forgets a deleted tenant.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        self.tenants.remove(tenant);
+        self.sms_buffers.remove(tenant);
+        self.rewinds.retain(|rewind| rewind.tenant != tenant);
+    }
 }

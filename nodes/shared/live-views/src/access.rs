@@ -32,6 +32,8 @@ pub struct Viewer {
     pub name: String,
     /// The user's own queues, and those of the teams that the user supervises.
     pub queues: Vec<String>,
+    /// The queues of the user's business units, whose calls are theirs whoever handles them.
+    pub owned_queues: Vec<String>,
     /// The part of the tenant that the user's views can show.
     pub scope: Scope,
 }

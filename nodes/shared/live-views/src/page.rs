@@ -121,7 +121,8 @@ impl<'a, A: Access> VisibleRows<'a, A> {
         let members = teams.iter().flat_map(|team| state.of_topic(&Topic::Team(team.clone())));
         let members = members.map(|agent| Topic::Agent(agent.key().to_owned()));
         let unassigned = viewer.queues.iter().cloned().map(Topic::UnassignedCalls);
-        let topics = viewer.own_topics().chain(members).chain(unassigned);
+        let assigned = viewer.owned_queues.iter().cloned().map(Topic::AssignedCalls);
+        let topics = viewer.own_topics().chain(members).chain(unassigned).chain(assigned);
 
         let rows = topics.flat_map(|topic| state.of_topic(&topic));
         let mut rows = rows.filter(|row| row.table() == table).collect();

@@ -50,6 +50,8 @@ pub(crate) enum Topic {
     QueueMembers(String),
     /// The calls of a queue that no agent handles.
     UnassignedCalls(String),
+    /// The other calls of a queue.
+    AssignedCalls(String),
 }
 
 impl PartialEq for Row {
@@ -216,9 +218,9 @@ fn topics_of(data: &RowData) -> Vec<Topic> {
         RowData::Call(call) => {
             let agents = call.hands.iter().cloned().map(Topic::Agent);
             let callback = call.callback.then(|| Topic::Queue(call.queue.clone()));
-            let unassigned =
-                call.hands.is_empty().then(|| Topic::UnassignedCalls(call.queue.clone()));
-            agents.chain(callback).chain(unassigned).collect()
+            let of_queue =
+                if call.hands.is_empty() { Topic::UnassignedCalls } else { Topic::AssignedCalls };
+            agents.chain(callback).chain([of_queue(call.queue.clone())]).collect()
         }
         RowData::Voicemail(voicemail) if voicemail.state() == VoicemailState::Done => Vec::new(),
         RowData::Voicemail(voicemail) if voicemail.agent.is_empty() => {

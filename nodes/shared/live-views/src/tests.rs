@@ -25,7 +25,7 @@ struct User {
 
 impl User {
     fn sees(&self, row: &RowData) -> Visibility {
-        let Viewer { name, queues, scope } = &self.viewer;
+        let Viewer { name, queues, scope, .. } = &self.viewer;
         let has_agent = |agent: &String| {
             agent == name || matches!(scope, Scope::Teams(teams) if teams.contains(&team_of(agent)))
         };
@@ -144,7 +144,7 @@ impl Centre {
 
     fn open(&mut self, tab: u64, name: &str, queues: &[&str], scope: Scope) -> User {
         let queues = queues.iter().map(ToString::to_string).collect();
-        let viewer = Viewer { name: name.to_owned(), queues, scope };
+        let viewer = Viewer { name: name.to_owned(), queues, owned_queues: Vec::new(), scope };
         let user = User { viewer, checks: Rc::clone(&self.checks) };
         self.tabs.open(id(tab), user.clone());
         self.browsers.entry(tab).or_default();

@@ -222,6 +222,8 @@ fn check_may_leave(Context { store, tenant, .. }: Context<'_>, user: &Agent) -> 
         agent_of(document).is_ok_and(|other| {
             other.role() == UserRole::Admin && !other.deactivated && other.name != user.name
         }) && document.tenant == tenant
+            && config::granted_units(document).is_empty()
+            && store.scopes_of(document).is_empty()
     };
     let reason = if user.deactivated {
         return Ok(());

@@ -25,7 +25,7 @@
 //! 5. Features: `transcript_queries`, `transcripts`, `recordings`, `sms`, `campaigns`, `quality`,
 //!    `planning`, `queries`, `text_contacts`, `conversations` and `job_queue`.
 //! 6. Operations on all features: `erasure`, `ingest`, `retention`, `deadline_repair`, `recovery`,
-//!    `tables` and `copy`.
+//!    `tables`, `tenant_deletion` and `copy`.
 
 // This module comes first, so that its macros are in scope in all others.
 #[macro_use]
@@ -64,6 +64,7 @@ mod retention;
 pub mod sms;
 mod statement;
 mod tables;
+mod tenant_deletion;
 pub mod testing;
 #[cfg(test)]
 mod tests;

@@ -108,7 +108,7 @@ async fn answer_plain_query(
             responder.page(missed_recordings::run(db, task, &request).await?)
         }
         Plain::GetCallQualityReport(request, responder) => {
-            responder.all(call_quality::run(db, task, &request).await?)
+            responder.page(call_quality::run(db, task, &request).await?)
         }
         Plain::ListProblemCalls(request, responder) => {
             responder.page(problem_calls::run(db, task, &request).await?)

@@ -28,7 +28,7 @@ mod locked_objects;
 mod lost_periods;
 mod manifest_jobs;
 mod participants;
-mod protection;
+pub(crate) mod protection;
 mod quarantine;
 mod retention;
 mod scoped_holds;

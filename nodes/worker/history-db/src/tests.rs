@@ -24,6 +24,7 @@ mod recordings;
 mod rehearsal;
 mod script_answers;
 mod standby;
+mod tenant_deletion;
 mod text_contacts;
 mod transcript_search;
 

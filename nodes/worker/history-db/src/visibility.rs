@@ -1,7 +1,8 @@
 //! The SQL conditions that limit an agent or a supervisor of teams to the calls that they may see.
 //!
 //! A call is visible to its own agents, and to the supervisors of the teams that those agents were
-//! in at the time. A call without an agent is visible through its last queue (ADR 0091).
+//! in at the time. A call without an agent is visible through its last queue (ADR 0091). A business
+//! unit also sees every call that was in one of its queues (ADR 0168).
 
 use api_types::v1::HistoryVisibility;
 
@@ -25,23 +26,55 @@ pub(crate) fn is_contact_visible(
     let agents = statement.bind_list(call_agents(visible));
     let teams = statement.bind_list(&visible.teams);
     let queues = statement.bind_list(&visible.queues);
-    Some(format!(
-        "(c.agent IN {agents} OR c.team IN {teams} OR (c.agent IS NULL AND c.queue IN {queues})
-            OR EXISTS (SELECT 1 FROM contact_participants v WHERE v.contact_id = c.contact_id
-                AND (v.kind || '' = 'agent' AND v.name IN {agents}
-                    OR v.kind || '' = 'team' AND v.name IN {teams}) LIMIT 1 OFFSET 0))"
-    ))
+    let mut own = format!(
+        "c.agent IN {agents} OR c.team IN {teams} OR (c.agent IS NULL AND c.queue IN {queues})"
+    );
+    let mut earlier = format!(
+        "v.kind || '' = 'agent' AND v.name IN {agents} OR v.kind || '' = 'team' AND v.name IN {teams}"
+    );
+
+    if !visible.unit_queues.is_empty() {
+        let queues = statement.bind_list(&visible.unit_queues);
+        own += &format!(" OR c.queue IN {queues}");
+        earlier += &format!(" OR v.kind || '' = 'queue' AND v.name IN {queues}");
+    }
+    if !visible.unit_numbers.is_empty() {
+        let numbers = statement.bind_list(&visible.unit_numbers);
+        own += &format!(
+            " OR (c.agent IS NULL AND c.queue IS NULL AND c.direction = 'inbound' AND c.number IN {numbers})"
+        );
+    }
+    if let Some(hidden) = &visible.all_except {
+        let was_in = |kind: &str, names: String| {
+            let earlier =
+                has_contact_participant(&format!("v.kind || '' = '{kind}' AND v.name IN {names}"));
+            format!("((c.{kind} IN {names}) IS TRUE OR {earlier})")
+        };
+        let queues = was_in("queue", statement.bind_list(&hidden.queues));
+        let teams = was_in("team", statement.bind_list(&hidden.teams));
+        own += &format!(" OR NOT ({queues} OR c.queue IS NULL AND {teams})");
+    }
+    Some(format!("({own} OR {})", has_contact_participant(&earlier)))
+}
+
+fn has_contact_participant(condition: &str) -> String {
+    format!(
+        "EXISTS (SELECT 1 FROM contact_participants v WHERE v.contact_id = c.contact_id
+            AND ({condition}) LIMIT 1 OFFSET 0)"
+    )
 }
 
 /// Returns the kinds of `recording_participants`, each with the names that make a recording visible.
 pub(crate) fn visible_participants(
     visibility: &HistoryVisibility,
-) -> [(&'static str, &[String]); 3] {
-    [
-        ("agent", call_agents(visibility)),
-        ("team", &visibility.teams),
-        ("unanswered", &visibility.queues),
-    ]
+) -> Vec<(&'static str, &[String])> {
+    let mut kinds = vec![("agent", call_agents(visibility)), ("team", &visibility.teams)];
+    // A unit's queues are all of its `queues`, and each unanswered call was in its queue.
+    kinds.push(match visibility.unit_queues.as_slice() {
+        [] => ("unanswered", &visibility.queues),
+        queues => ("queue", queues),
+    });
+    kinds
 }
 
 /// Returns the condition that the user may see the recording whose ID is in `table.recording_id`.
@@ -50,9 +83,10 @@ pub(crate) fn is_recording_visible(
     visibility: &HistoryVisibility,
     table: &str,
 ) -> String {
-    let kinds = visible_participants(visibility).map(|(kind, names)| {
+    let kinds = visible_participants(visibility).into_iter().map(|(kind, names)| {
         format!("v.kind || '' = '{kind}' AND v.name IN {}", statement.bind_list(names))
     });
+    let kinds: Vec<String> = kinds.collect();
     has_recording_participant(table, &format!("({})", kinds.join(" OR ")))
 }
 

@@ -10,7 +10,8 @@ use api_types::{
         WebhookTask, WorkerCapability,
     },
     worker_tasks::{
-        ExpireHistory, Mailbox, conversations, quality, recordings, sms, transcription, webhooks,
+        ExpireHistory, Mailbox, conversations, database, quality, recordings, sms, transcription,
+        webhooks,
     },
 };
 use cluster_version::Feature;
@@ -96,7 +97,7 @@ const MAILBOX_IMPORT: JobKind = JobKind {
 };
 
 /// All kinds of job.
-pub static KINDS: [JobKind; 14] = [
+pub static KINDS: [JobKind; 16] = [
     HISTORY_RETENTION,
     JobKind {
         id: Id::RecordingProcessing,
@@ -215,6 +216,22 @@ pub static KINDS: [JobKind; 14] = [
         run: |round| Box::pin(sample_calls(round)),
         ..HISTORY_RETENTION
     },
+    // These two repeat for ever, because a restore can bring a deleted tenant's data back.
+    JobKind {
+        id: Id::TenantHistoryDeletion,
+        name: "tenant_history_deletion",
+        interval_ms: 60_000,
+        retry_ms: 10_000,
+        run: |round| Box::pin(delete_tenant_history(round)),
+        ..HISTORY_RETENTION
+    },
+    JobKind {
+        id: Id::TenantRecordingsDeletion,
+        name: "tenant_recordings_deletion",
+        capability: WorkerCapability::Recordings,
+        run: |round| Box::pin(delete_tenant_recordings(round)),
+        ..HISTORY_RETENTION
+    },
 ];
 
 impl DueJob {
@@ -226,6 +243,20 @@ impl DueJob {
 
 async fn expire_history(mut round: Round) -> Outcome {
     while !round.run(ExpireHistory(Default::default())).await? {
+        round.pause().await;
+    }
+    Ok(())
+}
+
+async fn delete_tenant_history(mut round: Round) -> Outcome {
+    while round.run(database::DeleteTenant(String::new())).await? {
+        round.pause().await;
+    }
+    Ok(())
+}
+
+async fn delete_tenant_recordings(mut round: Round) -> Outcome {
+    while round.run(recordings::DeleteTenant(true)).await?.has_more {
         round.pause().await;
     }
     Ok(())

@@ -115,6 +115,12 @@ pub(crate) async fn run_database_task(
             responder.reply(Box::pin(database.start_copy(&request.url)).await?)
         }
         Request::GetCopy(_, responder) => responder.reply(database.copy_progress()),
+        Request::DescribeTenant(query, responder) => {
+            responder.reply(database.describe_tenant(&query).await?)
+        }
+        Request::DeleteTenant(name, responder) => {
+            responder.reply(database.delete_tenant(api_types::TenantName::new(&name)).await?)
+        }
         Request::GetMigration(cluster_version, responder) => {
             responder.reply(database.migration(cluster_version).await?)
         }

@@ -27,6 +27,7 @@ mod scoped_holds;
 mod shared_object_deletion;
 mod stored_keys;
 mod task_context;
+mod tenant_deletion;
 #[cfg(test)]
 mod tests;
 mod turn_reader;
@@ -196,6 +197,9 @@ impl RecordingArchive {
             }
             Request::ResolveQuarantine(decision, responder) => {
                 responder.reply(Box::pin(quarantine::resolve(&context, &decision)).await?)
+            }
+            Request::DeleteTenant(_, responder) => {
+                responder.reply(Box::pin(tenant_deletion::delete(&context)).await?)
             }
             Request::CompareRetention(comparison, responder) => {
                 responder.reply(database.compare_retention(tenant, &comparison).await?)

@@ -184,6 +184,8 @@ pub mod database {
         StartCopy(CopyDatabaseRequest) -> (copy: DatabaseCopy) => MAINTENANCE;
         GetCopy(bool) -> (copy: Option<DatabaseCopy>) => MAINTENANCE;
         GetMigration(u32) -> (migration: DatabaseMigration) => MAINTENANCE;
+        DescribeTenant(TenantHistoryQuery) -> (tenant_history: TenantHistory) => MAINTENANCE.budget(Budget::Report);
+        DeleteTenant(String) -> (has_more: bool) => MAINTENANCE;
     }
 }
 
@@ -314,6 +316,7 @@ pub mod recordings {
         Delete(u64) -> (page: RecordingPage) => REQUEST.outside();
         ResolveQuarantine(QuarantineDecision) -> (quarantine: QuarantineOutcome) => REQUEST.outside().at_most_once();
         GetStatus(bool) -> (status: TenantRecordingStatus) => REQUEST;
+        DeleteTenant(bool) -> (progress: RecordingProgress) => BATCH;
         CompareRetention(RetentionComparison) -> (impact: RetentionImpact) => REQUEST;
 
         // Releasing a hold carries out the erasures that it has deferred.

@@ -73,6 +73,9 @@ pub(crate) struct DiffArgs {
     /// The configuration files to read.
     #[command(flatten)]
     sources: ConfigFileArgs,
+    /// Compare the files as `apply --unit` would apply them.
+    #[arg(long, value_name = "NAME")]
+    unit: Option<String>,
 }
 
 pub(crate) const EXAMPLES: &str = "\
@@ -114,7 +117,8 @@ pub(crate) async fn diff(
 ) -> Result<String, CliError> {
     let (mut files, mut cluster) = (config_files::read_all("diff", &args.sources)?, cluster()?);
     audio_files::upload_referenced("diff", &mut files, &mut cluster).await?;
-    apply_with_prune::run(files, true, ApplyOptions::default(), &mut cluster, output).await
+    apply_with_prune::run(files, true, ApplyOptions::for_unit(args.unit), &mut cluster, output)
+        .await
 }
 
 pub(super) async fn send(

@@ -3,7 +3,8 @@
 
 use clap::Args;
 use proto::v1::{
-    ApplyReply, ApplyRequest, ListVersionsRequest, SourceFile, admin_client::AdminClient,
+    ApplyReply, ApplyRequest, GetDocumentsRequest, ListVersionsRequest, SourceFile,
+    admin_client::AdminClient,
 };
 
 use super::{apply_command, confirmation_prompt};
@@ -18,9 +19,9 @@ use crate::{
 #[derive(Debug, Default, Args)]
 pub(crate) struct ApplyOptions {
     /// Delete configuration documents that an earlier `apply --prune` created but that are no
-    /// longer in the files being applied. The --prune option deletes documents only in tenants that
-    /// appear in the applied files. If another command has modified a document since the last
-    /// `apply --prune`, --prune does not delete that document.
+    /// longer in the files being applied. The --prune option deletes documents only in the tenants
+    /// and business units that appear in the applied files. If another command has modified a
+    /// document since the last `apply --prune`, --prune does not delete that document.
     #[arg(long)]
     prune: bool,
     /// Confirm that --prune deletes exactly N documents; if the count differs, nothing is applied.
@@ -34,6 +35,16 @@ pub(crate) struct ApplyOptions {
     /// Comment to record with this change in `cordctl history`.
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
+    /// Apply the files as an admin of this business unit would: new documents join the unit, and
+    /// nothing outside it is changed or pruned.
+    #[arg(long, value_name = "NAME")]
+    unit: Option<String>,
+}
+
+impl ApplyOptions {
+    pub(super) fn for_unit(unit: Option<String>) -> Self {
+        Self { unit, ..Self::default() }
+    }
 }
 
 pub(super) async fn run(
@@ -43,7 +54,13 @@ pub(super) async fn run(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let ApplyOptions { prune, remove, yes, note } = options;
+    let ApplyOptions { prune, remove, yes, note, unit } = options;
+    if let Some(name) = unit.clone() {
+        // This also fails on an older node, which would ignore the unit.
+        let request = GetDocumentsRequest { kind: "Unit".to_owned(), name };
+        cluster.send("apply --unit", request, AdminClient::get_documents).await?;
+    }
+
     let note = note.unwrap_or_default();
     if prune || !note.is_empty() {
         // Older nodes silently ignore `--prune` and `--note`. They also lack the `ListVersions`
@@ -64,6 +81,7 @@ pub(super) async fn run(
         prune,
         remove: remove.unwrap_or_default(),
         base: 0,
+        unit: unit.unwrap_or_default(),
     };
     if prune && !dry_run && remove.is_none() && (yes || confirmation_prompt::is_interactive()) {
         let preview =

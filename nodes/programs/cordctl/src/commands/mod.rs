@@ -62,6 +62,7 @@ pub(crate) mod sms_command;
 pub(crate) mod stats_command;
 pub(crate) mod status_command;
 pub(crate) mod tenant_command;
+mod tenant_deletion;
 pub(crate) mod token_command;
 pub(crate) mod top_dashboard;
 pub(crate) mod transcript_command;

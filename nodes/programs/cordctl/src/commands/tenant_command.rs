@@ -1,11 +1,14 @@
-//! Implements `cordctl tenant`, which lists tenants, moves them between shards and recovers them.
+//! Implements `cordctl tenant`, which lists tenants, moves, recovers and deletes them.
 
 use clap::Subcommand;
 use proto::v1::{
     ClusterView, MoveTenantRequest, RecoverTenantRequest, TenantRow, cluster_client::ClusterClient,
 };
 
-use super::node_command::{WaitOptions, fetch_cluster_view, wait_until};
+use super::{
+    node_command::{WaitOptions, fetch_cluster_view, wait_until},
+    tenant_deletion::{self, TenantDeletionCommand},
+};
 use crate::{
     cli_error::CliError,
     cluster_connection::{ClusterConnection, current_user},
@@ -15,7 +18,7 @@ use crate::{
     table_columns::TableColumn,
 };
 
-/// List tenants and move them between shards (the Raft groups that store tenant data).
+/// List and delete tenants, and move them between shards (the Raft groups that store tenant data).
 #[derive(Debug, Subcommand)]
 pub(crate) enum TenantCommand {
     /// List tenants and the shard (Raft group) that hosts each tenant.
@@ -34,7 +37,8 @@ pub(crate) enum TenantCommand {
     /// - `state`: The progress of the tenant's move to another shard, or `lives` if the tenant is
     ///   not being moved. The `state` text is `moves to shard N` during a move, `came from shard N`
     ///   until the tenant's data is deleted from the old shard, and `stays, shard N could not take
-    ///   it` while a failed move is being rolled back.
+    ///   it` while a failed move is being rolled back. It is `suspended` while the tenant waits for
+    ///   its deletion.
     List,
     /// Move a tenant to another shard (Raft group) without interrupting its calls.
     Move {
@@ -70,6 +74,8 @@ pub(crate) enum TenantCommand {
         #[arg(long)]
         reset: bool,
     },
+    #[command(flatten)]
+    Deletion(TenantDeletionCommand),
 }
 
 pub(crate) const EXAMPLES: &str = "\
@@ -77,6 +83,10 @@ cordctl tenant list
 cordctl tenant move acme --to 3 --wait
 cordctl tenant move acme --own
 cordctl tenant recover acme                             # after `cordctl status` shows a quarantine
+cordctl tenant delete acme --dry-run
+cordctl tenant delete acme --at +90d
+cordctl tenant deletions
+cordctl tenant cancel-deletion acme
 ";
 
 struct TenantView {
@@ -132,6 +142,7 @@ pub(crate) async fn run(
             }
             show(&cluster_view, output)
         }
+        TenantCommand::Deletion(command) => tenant_deletion::run(command, cluster, output).await,
         TenantCommand::Recover { name, end_calls, reset } => {
             let request =
                 RecoverTenantRequest { tenant: name, end_calls, reset, by: current_user() };
@@ -191,6 +202,8 @@ impl TenantView {
             (format!("moves to shard {to}"), format!("moving to shard {to}"))
         } else if from != 0 {
             (format!("came from shard {from}"), format!("moved from shard {from}"))
+        } else if row.delete_at_ms > 0 {
+            ("suspended".to_owned(), "suspended".to_owned())
         } else {
             ("lives".to_owned(), "active".to_owned())
         };

@@ -6,8 +6,8 @@ use api_types::{TenantName, token_scopes};
 use clap::{Subcommand, builder::PossibleValuesParser, value_parser};
 use mtls::AccessRole;
 use proto::v1::{
-    CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, TokenInfo,
-    tokens_client::TokensClient,
+    CreateTokenRequest, GetDocumentsRequest, ListTokensRequest, RevokeTokenRequest, TokenInfo,
+    admin_client::AdminClient, tokens_client::TokensClient,
 };
 
 use crate::{
@@ -46,6 +46,9 @@ pub(crate) enum TokenCommand {
         /// A scope includes its `:read` form. Without a scope, the token has its whole role.
         #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', value_parser = PossibleValuesParser::new(token_scopes::names()))]
         scopes: Vec<String>,
+        /// Limit the token to this business unit. Repeat the flag, or separate units with commas.
+        #[arg(long = "unit", value_name = "NAME", value_delimiter = ',')]
+        units: Vec<String>,
         /// Time after which the token expires, such as 12h, 90d or 52w. By default, the token is
         /// valid until you revoke it.
         #[arg(long, value_name = "DURATION", value_parser = parse_lifetime_ms)]
@@ -62,6 +65,8 @@ pub(crate) enum TokenCommand {
     /// - `tenant`, `name`, `role`: The token's tenant, name and role.
     ///
     /// - `scopes`: The parts of the role to which the token is limited. Empty means the whole role.
+    ///
+    /// - `units`: The business units to which the token is limited. Empty means the whole tenant.
     ///
     /// - `state`: `active` or `expired`.
     ///
@@ -91,7 +96,7 @@ cordctl token revoke crm
 
 impl_to_json! { TokenInfo as it =>
     tenant: Tenant, name, role, state = state(it), created_at_ms, created_by: Nullable,
-    expires_at_ms: Nullable, requests_per_minute, scopes,
+    expires_at_ms: Nullable, requests_per_minute, scopes, units,
 }
 
 pub(crate) async fn run(
@@ -100,11 +105,18 @@ pub(crate) async fn run(
     output: OutputRenderer,
 ) -> Result<String, CliError> {
     match command {
-        TokenCommand::Create { name, role, scopes, expires_in, rate_limit } => {
+        TokenCommand::Create { name, role, scopes, units, expires_in, rate_limit } => {
+            for name in units.iter().cloned() {
+                // This also fails on an older node, which would ignore the units.
+                let request = GetDocumentsRequest { kind: "Unit".to_owned(), name };
+                cluster.send("token create --unit", request, AdminClient::get_documents).await?;
+            }
+
             let request = CreateTokenRequest {
                 name,
                 role,
                 scopes,
+                units,
                 expires_at_ms: expires_in.map_or(0, |ms| now_ms().saturating_add(ms)),
                 requests_per_minute: rate_limit.unwrap_or_default(),
                 by: current_user(),
@@ -181,6 +193,7 @@ impl TableRow for TokenInfo {
         TableColumn::timestamp("CREATED", |it| Some(it.created_at_ms)),
         TableColumn::text("BY", |it| it.created_by.clone()),
         TableColumn::text("SCOPES", |it| it.scopes.join(",")),
+        TableColumn::text("UNITS", |it| it.units.join(",")),
     ];
     const HAS_TENANT: bool = true;
 

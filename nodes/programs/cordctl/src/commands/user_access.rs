@@ -30,7 +30,8 @@ pub(crate) enum AccessCommand {
     ///
     /// - `status`: `active`, `deactivated`, `deleted` or `expired`.
     ///
-    /// - `role`, `supervised_teams`, `scopes`: The role, and what it is limited to.
+    /// - `role`, `custom_role`, `role_units`, `supervised_teams`, `scopes`: The role, and what it is
+    ///   limited to.
     ///
     /// - `login_methods`: How a user can log in: `sso`, `password`, `sip-password` and `totp`.
     ///
@@ -67,6 +68,7 @@ impl_to_json! { AccessEntry as it =>
     kind = kind(it), name, title: Nullable, status = status(it), role: Nullable, supervised_teams,
     scopes, login_methods, is_provisioned, is_emergency_account, last_active_at_ms: Nullable,
     created_by: Nullable, creator_has_left, expires_at_ms: Nullable, refused_action: Nullable,
+    custom_role: Nullable, role_units,
 }
 
 pub(super) async fn run(
@@ -145,7 +147,7 @@ impl TableRow for AccessEntry {
         TableColumn::state("STATUS", |it| status(it).to_owned()),
         TableColumn::text("ROLE", |it| it.role.clone()),
         TableColumn::text("LIMITED TO", |it| {
-            [&it.supervised_teams[..], &it.scopes].concat().join(",")
+            [&it.role_units[..], &it.supervised_teams, &it.scopes].concat().join(",")
         }),
         TableColumn::text("LOGIN", |it| it.login_methods.join(",")),
         TableColumn::timestamp("LAST ACTIVE", |it| non_zero(it.last_active_at_ms)),

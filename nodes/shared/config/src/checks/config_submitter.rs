@@ -10,6 +10,7 @@ use crate::model::{
     document_kinds::DocumentScope,
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, field_error},
+    user_rights::DocumentAccess,
 };
 
 /// The client that submits configuration documents.
@@ -22,6 +23,8 @@ pub enum ConfigSubmitter {
     /// A user of the named tenant (empty for `main`), who may configure only that tenant. Error
     /// messages reveal no other tenant's data to this user. [`Self::new_tenants`] is the exception.
     Tenant(String),
+    /// Like `Tenant`, but the client may change only the documents of these business units.
+    Units(String, Vec<String>),
 }
 
 impl ConfigSubmitter {
@@ -29,29 +32,47 @@ impl ConfigSubmitter {
     pub(crate) fn default_tenant(&self) -> &str {
         match self {
             Self::Cluster => "",
-            Self::Tenant(tenant) => tenant,
+            Self::Tenant(tenant) | Self::Units(tenant, _) => tenant,
         }
+    }
+
+    /// Returns a client of one tenant, who is limited to `units` unless there are none.
+    #[must_use]
+    pub fn within(tenant: &str, units: &[String]) -> Self {
+        match units {
+            [] => Self::Tenant(tenant.to_owned()),
+            units => Self::Units(tenant.to_owned(), units.to_vec()),
+        }
+    }
+
+    /// Returns the only tenant that the client may configure, if there is one.
+    #[must_use]
+    pub fn tenant(&self) -> Option<&str> {
+        (*self != Self::Cluster).then(|| self.default_tenant())
+    }
+
+    /// Returns the business units to which the client is limited.
+    #[must_use]
+    pub fn units(&self) -> &[String] {
+        if let Self::Units(_, units) = self { units } else { &[] }
     }
 
     /// Returns whether this client may read and change the configuration of `tenant`. For this
     /// check, cluster-wide documents such as trunks belong to the default tenant, `main`.
     #[must_use]
     pub fn may_access(&self, tenant: &str) -> bool {
-        match self {
-            Self::Cluster => true,
-            Self::Tenant(own) => own == tenant,
-        }
+        self.tenant().is_none_or(|own| own == tenant)
     }
 
     /// Returns the tenants that this client creates with `documents`. The same change may contain
-    /// their first documents, such as an admin. That reveals nothing, because a tenant cannot be
-    /// deleted, so a new one has no data.
+    /// their first documents, such as an admin. That reveals nothing, because a deleted tenant's
+    /// name stays reserved, so a new one has no data.
     pub fn new_tenants<'a>(
         &self,
         stored_documents: &DocumentStore,
         documents: impl Iterator<Item = &'a Document>,
     ) -> BTreeSet<String> {
-        if !self.may_access("") {
+        if !self.may_access("") || !self.units().is_empty() {
             return BTreeSet::new();
         }
         let names = documents.filter_map(|submitted| match &submitted.kind {
@@ -93,7 +114,7 @@ impl ConfigSubmitter {
         new_tenants: &BTreeSet<String>,
         sourced: &ParsedDocument,
     ) -> Option<DocumentError> {
-        let Self::Tenant(own) = self else { return None };
+        let own = self.tenant()?;
         let tenant = &sourced.document.tenant;
         let (field, message, allowed) = if sourced.key.kind.scope == DocumentScope::Cluster
             && !own.is_empty()
@@ -104,7 +125,7 @@ impl ConfigSubmitter {
                 "only for users of tenant main",
             )
         } else if tenant != own && !new_tenants.contains(tenant) {
-            let allowed = match own.as_str() {
+            let allowed = match own {
                 "" => "main, or a tenant that the same change creates",
                 name => name,
             };
@@ -116,6 +137,10 @@ impl ConfigSubmitter {
                 "the name is already used by another tenant",
                 "a name that is unique in the cluster",
             )
+        } else if stored_documents.get(&sourced.key).is_some_and(|stored| {
+            stored_documents.access_to(self.units(), stored) == DocumentAccess::Hidden
+        }) {
+            ("name", "the name is already used outside your business unit", "another name")
         } else {
             return None;
         };

@@ -31,7 +31,7 @@ impl PendingConfigChange<'_> {
                     sourced,
                     "tenant",
                     message,
-                    self.allowed_names("Tenant", ""),
+                    self.allowed_names("Tenant", "", &[]),
                 ));
             }
             let kind = sourced.key.kind;
@@ -73,7 +73,7 @@ impl PendingConfigChange<'_> {
     }
 
     /// Reports references that do not resolve within the document's own tenant.
-    pub(super) fn reference_errors(&self) -> Vec<DocumentError> {
+    pub(super) fn reference_errors(&self, units: &[String]) -> Vec<DocumentError> {
         let mut errors = Vec::new();
         let mut allowed: BTreeMap<(&str, &str), String> = BTreeMap::new();
         for sourced in self.incoming {
@@ -100,7 +100,7 @@ impl PendingConfigChange<'_> {
                 if named.is_none() {
                     let allowed = allowed
                         .entry((kind, tenant))
-                        .or_insert_with(|| self.allowed_names(kind, tenant));
+                        .or_insert_with(|| self.allowed_names(kind, tenant, units));
                     let message = format!(
                         "{} {} does not exist",
                         kind_noun(kind),
@@ -286,8 +286,11 @@ impl PendingConfigChange<'_> {
 
     /// Returns the first few names of the tenant's documents of this kind. The error for a broken
     /// reference shows them as the valid choices.
-    fn allowed_names(&self, kind: &str, tenant: &str) -> String {
+    fn allowed_names(&self, kind: &str, tenant: &str, units: &[String]) -> String {
         let Some(kind) = DocumentKind::from_name(kind) else { return String::new() };
+        if !units.is_empty() {
+            return format!("an existing {}", kind_noun(kind.name));
+        }
         let names = list_names(&self.after, kind, tenant);
         if kind.name != "Prompt" {
             return names;
@@ -303,10 +306,10 @@ impl PendingConfigChange<'_> {
     }
 }
 
-/// Returns true for the `Agent` and `Team` kinds, which list queue memberships. These documents may
+/// Returns true for the kinds that list queue memberships. These documents may
 /// keep referring to a queue that is being deleted, because its remaining calls still need agents.
 fn has_queue_memberships(kind: DocumentKind) -> bool {
-    ["Agent", "Team"].contains(&kind.name)
+    ["Agent", "Team", "RoutingProfile"].contains(&kind.name)
 }
 
 /// Lists the first few names of a tenant's documents of a kind, for an error message.

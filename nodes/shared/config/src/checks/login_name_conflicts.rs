@@ -4,7 +4,7 @@ use api_types::v1::{Agent, DocumentError};
 
 use super::pending_change::PendingConfigChange;
 use crate::model::{
-    document_index::reserved_login, parsed_document::field_error, usernames::agent_in,
+    document_index::reserved_login, document_kinds::agent_in, parsed_document::field_error,
 };
 use crate::yaml::parse_diagnostics::QuotedInput;
 

@@ -165,7 +165,9 @@ fn describe(
         _ if author.may_access(number.tenant) => {
             format!("Number {}", QuotedInput(&number.key.name))
         }
-        ConfigSubmitter::Tenant(_) => "a Number of another tenant".to_owned(),
+        ConfigSubmitter::Tenant(_) | ConfigSubmitter::Units(..) => {
+            "a Number of another tenant".to_owned()
+        }
     };
     format!("{} is the same phone number as {}", name(one), name(other))
 }

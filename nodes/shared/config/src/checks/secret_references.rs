@@ -1,7 +1,7 @@
 //! Finds the stored secrets, such as API keys, that the YAML configuration refers to in HTTP
 //! lookups, SSO settings, webhooks, SMS providers and inboxes.
 
-use api_types::v1::{Document, DocumentError, document, flow_step};
+use api_types::v1::{Document, DocumentError, MailServer, MailTlsMode, document, flow_step};
 
 use crate::documents::{inboxes::inbox_secrets, sms::sms_secrets, webhooks::signing_keys};
 use crate::model::{
@@ -65,7 +65,8 @@ pub struct SecretDestination<'a> {
 pub fn secret_destinations(document: &Document) -> Vec<SecretDestination<'_>> {
     let describe = |(field, secret): (String, _)| {
         let (purpose, server) = destination_of(document, &field);
-        let destination = format!("{purpose} {}", server_of(server.unwrap_or_default()));
+        let server = server_of(server.unwrap_or_default());
+        let destination = format!("{purpose} {server}{}", connection_of(document, &field));
         SecretDestination { field, secret, destination: destination.trim_end().to_owned() }
     };
     secret_fields(document).into_iter().map(describe).collect()
@@ -115,6 +116,26 @@ fn destination_of<'a>(document: &'a Document, field: &str) -> (&'static str, Opt
         _ => ("webhook", None),
     };
     (purpose, server.map(String::as_str))
+}
+
+/// Returns the port and the lack of TLS of a server that is not given as a URL.
+fn connection_of(document: &Document, field: &str) -> String {
+    let mail = |server: &MailServer| (server.port, server.tls() != MailTlsMode::None);
+    let connection = match (&document.kind, field) {
+        (Some(document::Kind::SmsProvider(it)), "smpp.secret") => {
+            it.smpp.as_ref().map(|smpp| (smpp.port, smpp.tls))
+        }
+        (Some(document::Kind::Inbox(it)), "email.imap.secret") => {
+            it.email.as_ref().and_then(|email| email.imap.as_ref().map(mail))
+        }
+        (Some(document::Kind::Inbox(it)), "email.smtp.secret") => {
+            it.email.as_ref().and_then(|email| email.smtp.as_ref().map(mail))
+        }
+        _ => None,
+    };
+    let (port, has_tls) = connection.unwrap_or((0, true));
+    let port = if port == 0 { String::new() } else { format!(":{port}") };
+    if has_tls { port } else { format!("{port} without TLS") }
 }
 
 /// Returns the origin of a URL, or a host name as it is.

@@ -4,11 +4,11 @@
 use api_types::v1::{Agent, Document, DocumentError, document::Kind};
 
 use crate::model::{
+    document_kinds::agent_in,
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, field_error},
     scim_keys::scim_record,
     scim_rules::is_more_powerful,
-    usernames::agent_in,
 };
 use crate::values::{generated_names::comparable, login_names::fold_login_name};
 

@@ -2,8 +2,8 @@
 //! without checking references to other documents. Passwords are hashed and never stored.
 
 use api_types::v1::{
-    Agent, ForwardRule, ForwardTarget, ForwardWhen, Forwarding, Group, Membership, SkillLevel,
-    Team, UserRole,
+    Agent, ForwardRule, ForwardTarget, ForwardWhen, Forwarding, Group, Membership, RoutingProfile,
+    SkillLevel, Team, UserRole,
 };
 
 use super::{
@@ -107,7 +107,8 @@ fn reject_leads_unless_supervisor(
     fields: &YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) {
-    if role != UserRole::Supervisor {
+    // A custom role brings its base role later, when the references are resolved.
+    if role != UserRole::Supervisor && !fields.has("custom_role") {
         reject_ineffective(
             fields,
             "leads",
@@ -130,24 +131,31 @@ pub(crate) fn parse_group(
     group
 }
 
+/// Parses a RoutingProfile document, whose fields a team has too.
+pub(crate) fn parse_routing_profile(
+    name: String,
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> RoutingProfile {
+    let queues = fields.take("queues", diagnostics).map(|it| parse_memberships(it, diagnostics));
+    let skills = fields
+        .take("skills", diagnostics)
+        .map(|node| parse_skill_levels(node, "skills", &limits::SKILL_LEVEL, diagnostics));
+    let skills = skills.into_iter().flatten().map(|(skill, level)| SkillLevel { skill, level });
+    RoutingProfile { name, queues: queues.unwrap_or_default(), skills: skills.collect() }
+}
+
 /// Parses a Team document, which holds settings that its agents inherit.
 pub(crate) fn parse_team(
     name: String,
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Team {
-    let queues = fields
-        .take("queues", diagnostics)
-        .map(|node| parse_memberships(node, diagnostics))
-        .unwrap_or_default();
-    let skill = |(skill, level)| SkillLevel { skill, level };
-    let skills = fields
-        .take("skills", diagnostics)
-        .map(|node| parse_skill_levels(node, "skills", &limits::SKILL_LEVEL, diagnostics));
+    let RoutingProfile { name, queues, skills } = parse_routing_profile(name, fields, diagnostics);
     let mut team = Team {
         name,
         queues,
-        skills: skills.unwrap_or_default().into_iter().map(skill).collect(),
+        skills,
         calls_out: fields
             .take("calls_out", diagnostics)
             .map(|node| parse_calls_out(node, diagnostics))

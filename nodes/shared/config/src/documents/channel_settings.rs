@@ -21,7 +21,7 @@ const TEXT_FIELDS: [&str; 4] = [
 ];
 
 /// The fields that queues of all channels have. Every other field applies only to calls.
-const COMMON_FIELDS: [&str; 29] = [
+const COMMON_FIELDS: [&str; 30] = [
     "name",
     "channel",
     "strategy",
@@ -40,6 +40,7 @@ const COMMON_FIELDS: [&str; 29] = [
     "tiers",
     "skills",
     "staffing_teams",
+    "customer_history",
     "schedule",
     "service_level_seconds",
     "service_level_goal_percent",

@@ -70,6 +70,8 @@ pub(crate) fn parse_document(
         Some(tenant) => TenantName::new(tenant).wire_name().to_owned(),
     };
 
+    let unit = if kind.can_join_unit() { fields.name("unit", diagnostics) } else { String::new() };
+
     let mut body = parse_kind(kind, name.clone(), &mut fields, diagnostics)?;
     // Parse the remaining simple fields (numbers, text and booleans) generically, so that each
     // document kind's parser need not list them.
@@ -83,7 +85,7 @@ pub(crate) fn parse_document(
     let source =
         SourceLocation { file: diagnostics.file.clone(), first_line: line, field_lines: lines };
     let key = ConfigKey::new(kind, &tenant, name);
-    let mut document = Document { kind: Some(body), tenant, title, standard_keys: false };
+    let mut document = Document { kind: Some(body), tenant, title, unit, standard_keys: false };
     // Some YAML keys have an old and a new name. Set the flag for the new names only if it changes
     // how this document is printed. Otherwise the flag would be lost when the printed YAML is
     // applied again, which would be reported as a change.
@@ -133,6 +135,12 @@ fn parse_kind(
         "Site" => Kind::Site(super::sites::parse_site(name, fields, diagnostics).into()),
         "Destination" => {
             Kind::Destination(super::destinations::parse_destination(name, fields, diagnostics))
+        }
+
+        "Unit" => Kind::UnitItself(super::business_units::parse_unit(name, fields, diagnostics)),
+        "Role" => Kind::Role(super::business_units::parse_role(name, fields, diagnostics)),
+        "RoutingProfile" => {
+            Kind::RoutingProfile(agent_parser::parse_routing_profile(name, fields, diagnostics))
         }
         _ => return None,
     })

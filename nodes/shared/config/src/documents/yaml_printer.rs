@@ -206,12 +206,13 @@ fn print_trunk_host(host: &TrunkHost) -> YamlOutput {
 }
 
 /// Converts a document to YAML. For keys that have both an old and a new name, the new name is used
-/// if `standard_keys` is true. Returns `None` for the generated `Zone` and `Country` documents.
+/// if `standard_keys` is true. Returns `None` for a generated document.
 pub(crate) fn print_document(document: &Document, standard_keys: bool) -> Option<YamlOutput> {
     let kind = document.kind.as_ref()?;
     let mapping = print_kind(kind)?.scalar_fields(kind.inner());
     let mapping = channel_settings::without_voice_fields(mapping, kind);
-    let mut output = mapping.with_title(&document.title).text("tenant", &document.tenant).build();
+    let mapping = mapping.with_title(&document.title).text("unit", &document.unit);
+    let mut output = mapping.text("tenant", &document.tenant).build();
     if !standard_keys {
         output.use_former_keys();
     }
@@ -263,6 +264,18 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
             YamlMappingBuilder::document("Destination", &it.name).text("sip", &it.sip)
         }
 
-        document::Kind::Zone(_) | document::Kind::Country(_) => return None,
+        document::Kind::UnitItself(unit) => YamlMappingBuilder::document("Unit", &unit.name)
+            .list("numbers", print_texts(&unit.numbers)),
+        document::Kind::Role(role) => YamlMappingBuilder::document("Role", &role.name)
+            .scalar_fields(role)
+            .list("scopes", print_texts(&role.scopes)),
+        document::Kind::RoutingProfile(it) => {
+            YamlMappingBuilder::document("RoutingProfile", &it.name)
+                .list("queues", it.queues.iter().map(print_membership))
+                .map("skills", print_skill_levels(&it.skills))
+        }
+        document::Kind::Zone(_) | document::Kind::Country(_) | document::Kind::RetiredName(_) => {
+            return None;
+        }
     })
 }

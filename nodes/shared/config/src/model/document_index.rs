@@ -2,13 +2,14 @@
 //! agent, a team or a phone number. A change to one agent then needs no scan of all agents.
 
 use api_types::RecordingPolicy;
-use api_types::v1::{Agent, Document, document::Kind};
+use api_types::v1::{Agent, CustomerHistoryAudience, Document, document::Kind};
 use imbl::OrdSet;
 
 use super::{
-    document_kinds::{ConfigKey, key},
+    document_kinds::{ConfigKey, DocumentKind, key},
     document_references::references,
     scim_keys::{self, ScimKey},
+    unit_fields::{granted_units, history_audience, recorded_team},
 };
 use crate::values::login_names::fold_login_name;
 
@@ -29,6 +30,10 @@ pub(crate) enum IndexTerm {
     AlwaysRecorded(String),
     /// A tenant's agents who have `recording: never`.
     NeverRecorded(String),
+    /// The documents of one kind that name a business unit in `unit`. Agents are found by their team.
+    UnitMember { tenant: String, unit: String, kind: &'static str },
+    /// A tenant's queues, live or deleted, that are kept out of some agents' customer history.
+    PrivateHistory(String),
     /// The documents that a SCIM request finds by this value.
     Scim { tenant: String, key: ScimKey, value: String },
 }
@@ -94,6 +99,17 @@ fn scim_terms(document: &Document) -> Vec<IndexTerm> {
         .collect()
 }
 
+fn unit_terms(document: &Document) -> impl Iterator<Item = IndexTerm> {
+    let kind = DocumentKind::of(document).filter(|_| !document.unit.is_empty());
+    let member = kind.map(|(kind, _)| IndexTerm::UnitMember {
+        tenant: document.tenant.clone(),
+        unit: document.unit.clone(),
+        kind: kind.name,
+    });
+    let private = history_audience(document).filter(|it| it.1 != CustomerHistoryAudience::Tenant);
+    member.into_iter().chain(private.map(|_| IndexTerm::PrivateHistory(document.tenant.clone())))
+}
+
 fn terms(document: &Document) -> Vec<IndexTerm> {
     let tenant = || document.tenant.clone();
     let reference = |kind: &'static str, name: &str| IndexTerm::Reference {
@@ -103,17 +119,23 @@ fn terms(document: &Document) -> Vec<IndexTerm> {
     };
     let Some(Kind::Agent(agent)) = &document.kind else {
         let all = references(document).into_iter();
-        let indexed = all.filter(|it| REFERENCED_KINDS.contains(&it.kind));
-        return indexed.map(|it| reference(it.kind, it.name)).collect();
+        let indexed = all.filter(|it| REFERENCED_KINDS.contains(&it.kind) || it.kind == "Role");
+        return indexed.map(|it| reference(it.kind, it.name)).chain(unit_terms(document)).collect();
     };
 
     let mut terms: Vec<_> = agent.leads.iter().map(|team| reference("Team", team)).collect();
     if let Some(login) = reserved_login(agent) {
         terms.push(IndexTerm::Login { folded: fold_login_name(login), tenant: tenant() });
     }
-    if !agent.team.is_empty() {
-        terms.push(IndexTerm::TeamMember { tenant: tenant(), team: agent.team.clone() });
+    let team = recorded_team(document, agent);
+    if !team.is_empty() {
+        terms.push(IndexTerm::TeamMember { tenant: tenant(), team: team.into_owned() });
     }
+
+    let named = [("Role", &agent.custom_role), ("RoutingProfile", &agent.routing_profile)];
+    let named = named.into_iter().filter(|(_, name)| !name.is_empty());
+    let units = granted_units(document).iter().map(|unit| ("Unit", unit));
+    terms.extend(named.chain(units).map(|(kind, name)| reference(kind, name)));
     for policy in document.kind.iter().flat_map(Kind::recording_policies) {
         if policy == RecordingPolicy::Mandatory {
             terms.push(IndexTerm::AlwaysRecorded(tenant()));

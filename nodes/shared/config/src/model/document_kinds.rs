@@ -44,11 +44,11 @@ pub enum DocumentScope {
 }
 
 /// The fields of the protobuf message `Document` that do not hold a kind of document.
-const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
+const COMMON_FIELDS: [&str; 4] = ["tenant", "title", "standard_keys", "unit"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 30] = [
+static KINDS: [DocumentKindInfo; 34] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -124,7 +124,7 @@ static KINDS: [DocumentKindInfo; 30] = [
     DocumentKindInfo {
         name: "Tenant",
         cli_names: ["tenant", "tenants"],
-        description: "An isolated company or business unit",
+        description: "An isolated company",
         scope: DocumentScope::Cluster,
         max_count: TENANTS_MAX,
     },
@@ -261,7 +261,44 @@ static KINDS: [DocumentKindInfo; 30] = [
         scope: DocumentScope::Tenant,
         max_count: 1_000,
     },
+    DocumentKindInfo {
+        name: "Unit",
+        cli_names: ["unit", "units"],
+        description: "A business unit with admins and supervisors of its own",
+        scope: DocumentScope::Tenant,
+        max_count: 1_000,
+    },
+    DocumentKindInfo {
+        name: "Role",
+        cli_names: ["role", "roles"],
+        description: "A built-in role that is narrowed to some scopes",
+        scope: DocumentScope::Tenant,
+        max_count: 200,
+    },
+    DocumentKindInfo {
+        name: "RoutingProfile",
+        cli_names: ["routing-profile", "routing-profiles"],
+        description: "Queues and skills that agents of several teams share",
+        scope: DocumentScope::Tenant,
+        max_count: 10_000,
+    },
+    DocumentKindInfo {
+        name: "RetiredName",
+        cli_names: ["retired-name", "retired-names"],
+        description: "The business unit of a deleted document",
+        scope: DocumentScope::Tenant,
+        max_count: usize::MAX,
+    },
 ];
+
+/// Returns the agent that a document describes, if it is an Agent document.
+pub(crate) fn agent_in(document: &Document) -> Option<&api_types::v1::Agent> {
+    if let Some(api_types::v1::document::Kind::Agent(agent)) = &document.kind {
+        Some(agent)
+    } else {
+        None
+    }
+}
 
 /// Returns what a message calls the kind with this YAML name, such as `evaluation form`.
 #[must_use]
@@ -271,8 +308,7 @@ pub fn kind_noun(kind_name: &str) -> String {
 }
 
 impl DocumentKind {
-    /// Returns the document kinds that users write in YAML, which excludes the generated `Zone` and
-    /// `Country` documents.
+    /// Returns the document kinds that users write in YAML, which excludes the generated ones.
     pub fn user_kinds() -> impl Iterator<Item = Self> {
         (0..).take(KINDS.len()).map(Self).filter(|kind| kind.is_user_kind())
     }
@@ -303,7 +339,45 @@ impl DocumentKind {
     /// Returns whether users write documents of this kind. Other kinds are generated.
     #[must_use]
     pub fn is_user_kind(self) -> bool {
-        !matches!(self.name, "Zone" | "Country")
+        !matches!(self.name, "Zone" | "Country" | "RetiredName")
+    }
+
+    /// Returns whether a document of this kind can have the field `unit`. The other kinds affect the
+    /// whole tenant, except that a Forwarding follows its agent.
+    #[must_use]
+    pub fn can_join_unit(self) -> bool {
+        self.is_shared_with_units()
+            || matches!(
+                self.name,
+                "Number"
+                    | "Queue"
+                    | "Agent"
+                    | "Team"
+                    | "RoutingProfile"
+                    | "Flow"
+                    | "Report"
+                    | "SamplingRule"
+                    | "Campaign"
+                    | "Inbox"
+            )
+    }
+
+    /// Returns whether every business unit may read and use the documents of this kind that belong
+    /// to no unit.
+    #[must_use]
+    pub fn is_shared_with_units(self) -> bool {
+        matches!(
+            self.name,
+            "Skill"
+                | "Schedule"
+                | "Calendar"
+                | "Region"
+                | "Prompt"
+                | "EvaluationForm"
+                | "SmsTemplate"
+                | "SavedReply"
+                | "Site"
+        )
     }
 }
 

@@ -65,6 +65,9 @@ fn collect(document: &Document) -> ReferenceCollector<'_> {
             collector.required("team".to_owned(), "Team", &agent.team);
             collector.required("site".to_owned(), "Site", &agent.site);
             collector.list("leads", "Team", &agent.leads);
+            collector.role(&agent.role_units, &agent.custom_role);
+            let profile = &agent.routing_profile;
+            collector.required("routing_profile".to_owned(), "RoutingProfile", profile);
             collector.list("excluded_queues", "Queue", &agent.excluded_queues);
             collector.list("excluded_skills", "Skill", &agent.excluded_skills);
             for assignment in &agent.temporary_assignments {
@@ -76,7 +79,13 @@ fn collect(document: &Document) -> ReferenceCollector<'_> {
         Some(document::Kind::Group(group)) => {
             collector.required("team".to_owned(), "Team", &group.team);
             collector.list("leads", "Team", &group.leads);
+            collector.role(&group.role_units, &group.custom_role);
         }
+        Some(document::Kind::RoutingProfile(profile)) => {
+            collector.queues_and_skills(&profile.queues, &profile.skills);
+        }
+        // A unit can be deleted although it has had documents.
+        Some(document::Kind::RetiredName(_)) => return collector,
         Some(document::Kind::Caller(caller)) => {
             collector.required("agent".to_owned(), "Agent", &caller.agent);
             collector.required("queue".to_owned(), "Queue", &caller.queue);
@@ -141,11 +150,16 @@ fn collect(document: &Document) -> ReferenceCollector<'_> {
             | document::Kind::SmsProvider(_)
             | document::Kind::SmsTemplate(_)
             | document::Kind::EvaluationForm(_)
+            | document::Kind::UnitItself(_)
+            | document::Kind::Role(_)
             | document::Kind::TenantItself(_),
         )
         | None => {}
     }
 
+    if !document.unit.is_empty() {
+        collector.required("unit".to_owned(), "Unit", &document.unit);
+    }
     // An unset field has an empty name, so the code above need not test each one.
     collector.references.retain(|reference| !reference.name.is_empty());
     collector
@@ -236,6 +250,11 @@ impl<'a> ReferenceCollector<'a> {
         for code in centre.codes.iter().filter(of_schedule) {
             self.required(format!("codes.{}", path_segment(&code.code)), "Schedule", &code.reason);
         }
+    }
+
+    fn role(&mut self, units: &'a [String], custom_role: &'a str) {
+        self.list("role_units", "Unit", units);
+        self.required("custom_role".to_owned(), "Role", custom_role);
     }
 
     /// Records a required reference for each name in a list.

@@ -459,11 +459,12 @@ fn queue_tiers(document: &Document) -> impl Iterator<Item = QueueTier> {
     })
 }
 
-/// Returns the queue and tier of each membership of an agent or a team.
+/// Returns the queue and tier of each membership of an agent, a team or a routing profile.
 pub(crate) fn memberships(document: &Document) -> impl Iterator<Item = (&str, u32)> {
     let queues = match &document.kind {
         Some(document::Kind::Agent(agent)) => agent.queues.as_slice(),
         Some(document::Kind::Team(team)) => team.queues.as_slice(),
+        Some(document::Kind::RoutingProfile(profile)) => profile.queues.as_slice(),
         _ => &[],
     };
     queues.iter().map(|membership| (membership.queue.as_str(), membership.tier.max(1)))

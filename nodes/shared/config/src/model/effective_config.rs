@@ -5,13 +5,18 @@
 use std::sync::Arc;
 
 use api_types::TenantName;
-use api_types::v1::{Agent, Centre, Condition, Country, Document, Team, document::Kind as Of};
+use api_types::token_scopes::Scope;
+use api_types::v1::{
+    Agent, Centre, Condition, Country, Document, Membership, SkillLevel, Team, UserRole,
+    document::Kind as Of,
+};
 
 use super::{
     document_index::IndexTerm,
     document_kinds::ConfigKey,
     document_store::{DocumentStore, tenant_settings},
     temporary_assignments,
+    unit_fields::recorded_team,
 };
 
 /// The value of `calls_out` (an agent's outbound dialling permission) that allows all numbers in
@@ -33,7 +38,7 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
         // A deactivated user has no queues, phones or permissions. The rest applies to a call in progress.
         Some(Of::Agent(agent)) if agent.deactivated => Of::Agent(Agent {
             name: agent.name.clone(),
-            team: agent.team.clone(),
+            team: recorded_team(document, agent).into_owned(),
             extension: agent.extension.clone(),
             recording: agent.recording.clone(),
             srtp: agent.srtp,
@@ -44,9 +49,13 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
             if !agent.team.is_empty()
                 || agent.calls_out == [NATIONAL]
                 || !agent.temporary_assignments.is_empty()
-                || agent.scim.is_some() =>
+                || agent.scim.is_some()
+                || !agent.routing_profile.is_empty()
+                || !document.unit.is_empty()
+                || !agent.role_units.is_empty()
+                || !agent.custom_role.is_empty() =>
         {
-            Of::Agent(Agent { scim: None, ..effective_agent(store, tenant, agent) })
+            Of::Agent(agent_for_shard(store, document, agent))
         }
         // Only the default tenant lists the emergency numbers, but they apply to every tenant.
         Some(Of::Centre(centre)) if !tenant.is_empty() => {
@@ -74,8 +83,27 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
         }
         _ => return Arc::clone(document),
     };
-    let (tenant, title) = (document.tenant.clone(), document.title.clone());
-    Arc::new(Document { kind: Some(of), tenant, title, standard_keys: document.standard_keys })
+    Arc::new(Document {
+        kind: Some(of),
+        tenant: document.tenant.clone(),
+        title: document.title.clone(),
+        standard_keys: document.standard_keys,
+        unit: document.unit.clone(),
+    })
+}
+
+/// Expresses a user's units and custom role in the teams by which a shard permits monitoring.
+fn agent_for_shard(store: &DocumentStore, user: &Document, agent: &Agent) -> Agent {
+    let mut effective = effective_agent(store, &user.tenant, agent);
+    effective.scim = None;
+    effective.team = recorded_team(user, agent).into_owned();
+    if agent.role().may_monitor() {
+        match store.limits_for(user, Scope::Monitoring) {
+            Some(limits) => effective.leads = limits.teams.unwrap_or_default(),
+            None => effective.set_role(UserRole::Agent),
+        }
+    }
+    effective
 }
 
 /// Returns the [effective](effective_document) documents with which a simulation routes a tenant's
@@ -106,8 +134,8 @@ pub fn e164_number(store: &DocumentStore, tenant: &str, number: &str) -> Option<
 }
 
 /// Returns the documents whose inherited settings or E.164 numbers must be recomputed because one
-/// document changed from `before` to `after`. Only a team, a tenant's general settings or a
-/// country's dialling rules affect other documents in this way.
+/// document changed from `before` to `after`. Only a team, a routing profile, a custom role, a
+/// tenant's general settings or a country's dialling rules affect other documents in this way.
 #[must_use]
 pub fn dependent_documents<'a>(
     store: &'a DocumentStore,
@@ -139,6 +167,11 @@ fn inheriting_documents<'a>(
     let all = || store.after(None).map(|(key, document)| (key, &**document));
     let of = |document: Option<&'a Document>| document.and_then(|document| document.kind.as_ref());
     let tenant = after.or(before).map(|document| document.tenant.as_str()).unwrap_or_default();
+    let referrers = |kind: &'static str, name: &str| {
+        let term = IndexTerm::Reference { tenant: tenant.to_owned(), kind, name: name.to_owned() };
+        store.indexed(term).map(|(key, document)| (key, &**document))
+    };
+
     let (zone, country) = match (of(before), of(after)) {
         (Some(Of::Country(_)), _) | (_, Some(Of::Country(_))) => {
             // A country's dialling rules have changed, so scan the documents of all tenants. The
@@ -147,8 +180,20 @@ fn inheriting_documents<'a>(
         }
         (Some(Of::Team(team)), _) | (_, Some(Of::Team(team))) => {
             let term = IndexTerm::TeamMember { tenant: tenant.to_owned(), team: team.name.clone() };
-            return store.indexed(term).map(|(key, document)| (key, &**document)).collect();
+            let mut users: Vec<_> = store.indexed(term).map(|(key, it)| (key, &**it)).collect();
+
+            // A team that joins or leaves a unit changes whom the unit's supervisors may monitor.
+            let [old, new] = [before, after].map(|team| team.map_or("", |it| it.unit.as_str()));
+            if old != new {
+                users.extend(referrers("Unit", old).chain(referrers("Unit", new)));
+                users.extend(referrers("Team", &team.name).filter(|it| it.0.kind.name == "Agent"));
+            }
+            return users;
         }
+        (_, Some(Of::RoutingProfile(it))) => {
+            return referrers("RoutingProfile", &it.name).collect();
+        }
+        (_, Some(Of::Role(role))) => return referrers("Role", &role.name).collect(),
         (before @ Some(Of::Centre(_)), after) | (before, after @ Some(Of::Centre(_))) => {
             let zone_and_country = |kind: Option<&'a Of>| match kind {
                 Some(Of::Centre(centre)) => (centre.zone.as_str(), centre.country.as_str()),
@@ -218,20 +263,42 @@ pub fn effective_agent(store: &DocumentStore, tenant: &str, agent: &Agent) -> Ag
     temporary_assignments::merge(permanent_agent(store, tenant, agent))
 }
 
-/// Fills an agent's unset fields from the team, and adds the team's queues and skills that the
+/// Returns the queues and skills of an agent's routing profile, or else of their team.
+pub(crate) fn inherited_routing<'a>(
+    store: &'a DocumentStore,
+    tenant: &str,
+    agent: &Agent,
+) -> (&'a [Membership], &'a [SkillLevel]) {
+    let source = match agent.routing_profile.as_str() {
+        "" => store.find("Team", tenant, &agent.team),
+        profile => store.find("RoutingProfile", tenant, profile),
+    };
+    match source.and_then(|document| document.kind.as_ref()) {
+        Some(Of::Team(team)) => (&team.queues, &team.skills),
+        Some(Of::RoutingProfile(profile)) => (&profile.queues, &profile.skills),
+        _ => (&[], &[]),
+    }
+}
+
+/// Fills an agent's unset fields from the team, and adds the inherited queues and skills that the
 /// agent does not exclude.
 #[must_use]
 pub fn permanent_agent(store: &DocumentStore, tenant: &str, agent: &Agent) -> Agent {
     let mut agent = agent.clone();
-    let team = store.find("Team", tenant, &agent.team);
-    if let Some(Of::Team(team)) = team.and_then(|team| team.kind.as_ref()) {
-        let Team { queues, skills, wrap_up_seconds, capacity, channels, calls_out, .. } = team;
+    if !agent.team.is_empty() || !agent.routing_profile.is_empty() {
+        let (queues, skills) = inherited_routing(store, tenant, &agent);
         let mut skipped = std::mem::take(&mut agent.excluded_queues);
         skipped.extend(agent.queues.iter().map(|member| member.queue.clone()));
         agent.queues.extend(queues.iter().filter(|it| !skipped.contains(&it.queue)).cloned());
+
         let mut skipped = std::mem::take(&mut agent.excluded_skills);
         skipped.extend(agent.skills.iter().map(|level| level.skill.clone()));
         agent.skills.extend(skills.iter().filter(|it| !skipped.contains(&it.skill)).cloned());
+    }
+
+    let team = store.find("Team", tenant, &agent.team);
+    if let Some(Of::Team(team)) = team.and_then(|team| team.kind.as_ref()) {
+        let Team { wrap_up_seconds, capacity, channels, calls_out, .. } = team;
         let fill = |own: &mut u32, team: u32| *own = if *own == 0 { team } else { *own };
         fill(&mut agent.wrap_up_seconds, *wrap_up_seconds);
         fill(&mut agent.capacity, *capacity);

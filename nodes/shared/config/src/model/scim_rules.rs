@@ -1,6 +1,8 @@
 //! Decides which users an identity provider manages, and which team and role their groups give them
 //! (ADR 0134).
 
+use std::collections::BTreeSet;
+
 use api_types::v1::{Agent, Group, ScimAccess, ScimRecord, UserRole, document::Kind};
 
 use super::document_store::{DocumentStore, tenant_settings};
@@ -14,7 +16,7 @@ const ROLES_BY_POWER: [UserRole; 6] = [
     UserRole::Operator,
     UserRole::Admin,
 ];
-/// The maximum length of an Agent document's `leads`.
+/// The maximum length of an Agent document's `leads` and `role_units`.
 const LEADS_MAX: usize = 64;
 
 /// Returns which users of a tenant an identity provider may manage.
@@ -111,12 +113,27 @@ fn follow_role(agent: &mut Agent, record: &mut ScimRecord, groups: &[&Group], is
         agent.set_role(role);
     }
 
-    let supervising = || groups.iter().filter(|group| group.role() == UserRole::Supervisor);
-    agent.leads.clear();
-    if role == UserRole::Supervisor && supervising().all(|group| !group.leads.is_empty()) {
-        agent.leads.extend(supervising().flat_map(|group| &group.leads).cloned());
-        agent.leads.sort_unstable();
-        agent.leads.dedup();
-        agent.leads.truncate(LEADS_MAX);
+    let granting = groups.iter().copied().filter(|group| group.role() == role);
+    follow_limits(agent, granting.filter(|_| role != UserRole::Unspecified).collect());
+}
+
+/// Gives a user the widest limits among the groups that grant their role. Limits of different kinds
+/// are not combined, because the result could exceed what any of the groups grants.
+fn follow_limits(agent: &mut Agent, mut groups: Vec<&Group>) {
+    let custom_role = groups.iter().map(|group| &group.custom_role).min().cloned();
+    agent.custom_role = custom_role.unwrap_or_default();
+    groups.retain(|group| group.custom_role == agent.custom_role);
+    if groups.iter().any(|group| group.leads.is_empty()) {
+        groups.retain(|group| group.leads.is_empty());
     }
+
+    let union = |names: fn(&Group) -> &[String]| {
+        if groups.iter().any(|group| names(group).is_empty()) {
+            return Vec::new();
+        }
+        let all: BTreeSet<&String> = groups.iter().flat_map(|group| names(group)).collect();
+        all.into_iter().take(LEADS_MAX).cloned().collect()
+    };
+    agent.leads = union(|group| &group.leads);
+    agent.role_units = union(|group| &group.role_units);
 }

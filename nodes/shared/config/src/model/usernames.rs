@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use api_types::TenantName;
-use api_types::v1::{Agent, Document, document::Kind};
+use api_types::v1::{Agent, Document};
 
 use super::{
     document_index::IndexTerm,
-    document_kinds::{ConfigKey, DocumentKind},
+    document_kinds::{ConfigKey, DocumentKind, agent_in},
     document_store::DocumentStore,
 };
 use crate::values::login_names::fold_login_name;
@@ -81,9 +81,4 @@ impl DocumentStore {
         let key = ConfigKey::new(DocumentKind::from_name("Agent")?, tenant, name.to_owned());
         self.get(&key).filter(|user| user.tenant == tenant)
     }
-}
-
-/// Returns the agent that a document describes, if it is an Agent document.
-pub(crate) fn agent_in(document: &Document) -> Option<&Agent> {
-    if let Some(Kind::Agent(agent)) = &document.kind { Some(agent) } else { None }
 }

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::v1::{
     Agent, ChangeAssignmentsRequest, Document, DocumentError, EndTemporaryAssignmentsRequest,
-    Membership, SkillLevel, Team, TemporaryAssignment, document::Kind,
+    Membership, SkillLevel, TemporaryAssignment, document::Kind,
 };
 
 use super::{ConfigChangePlan, apply_planner};
@@ -17,7 +17,7 @@ use crate::model::{
     document_kinds,
     document_references::assignment_subject,
     document_store::{DocumentStore, is_draining},
-    effective_config::{effective_agent, permanent_agent},
+    effective_config::{effective_agent, inherited_routing, permanent_agent},
     parsed_document::{ParsedDocument, SourceLocation},
 };
 
@@ -46,8 +46,7 @@ pub fn plan_assignments(
                 .temporary_assignments
                 .retain(|known| assignment_subject(known) != assignment_subject(&target));
             if request.minutes == 0 {
-                let team = team_of(stored, tenant, agent);
-                assign_permanently(agent, team, target);
+                assign_permanently(agent, inherited_routing(stored, tenant, agent), target);
             } else if !is_met(&permanent_agent(stored, tenant, agent), &target) {
                 let until_ms = now_ms + u64::from(request.minutes) * 60_000;
                 let (since_ms, by) = (now_ms, request.by.clone());
@@ -205,7 +204,7 @@ fn targets(
 
     for added in &request.add_queues {
         // An agent who returns to a queue gets their usual tier, or else their team's.
-        let shared = team_of(stored, tenant, agent).into_iter().flat_map(|team| &team.queues);
+        let shared = inherited_routing(stored, tenant, agent).0;
         let mut known = now.queues.iter().chain(&usual.queues).chain(shared);
         let known = known.find(|it| it.queue == added.queue);
         let (tier, weight) = known.map_or((0, 0), |known| (known.tier, known.weight));
@@ -255,13 +254,13 @@ fn is_met(agent: &Agent, target: &TemporaryAssignment) -> bool {
 }
 
 /// Edits an agent's own fields. It adds no entry for what the agent inherits, so that the agent
-/// keeps following the team.
-fn assign_permanently(agent: &mut Agent, team: Option<&Team>, target: TemporaryAssignment) {
-    let inherited = Agent {
-        queues: team.map(|team| team.queues.clone()).unwrap_or_default(),
-        skills: team.map(|team| team.skills.clone()).unwrap_or_default(),
-        ..Agent::default()
-    };
+/// keeps following the team or the routing profile.
+fn assign_permanently(
+    agent: &mut Agent,
+    (queues, skills): (&[Membership], &[SkillLevel]),
+    target: TemporaryAssignment,
+) {
+    let inherited = Agent { queues: queues.to_vec(), skills: skills.to_vec(), ..Agent::default() };
     let (is_inherited, is_own) = (is_met(&inherited, &target), is_met(agent, &target));
     let TemporaryAssignment { queue, skill, removed, tier, weight, level, .. } = target;
 
@@ -287,13 +286,6 @@ fn assign_permanently(agent: &mut Agent, team: Option<&Team>, target: TemporaryA
     } else {
         agent.queues.retain(|known| known.queue != queue);
         agent.queues.extend(needs_entry.then_some(Membership { queue, tier, weight }));
-    }
-}
-
-fn team_of<'a>(stored: &'a DocumentStore, tenant: &str, agent: &Agent) -> Option<&'a Team> {
-    match &stored.find("Team", tenant, &agent.team)?.kind {
-        Some(Kind::Team(team)) => Some(team),
-        _ => None,
     }
 }
 

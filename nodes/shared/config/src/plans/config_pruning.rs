@@ -2,7 +2,7 @@
 //! YAML files.
 //!
 //! A document is deleted only if an earlier `apply --prune` submitted it and no other command has
-//! changed it since. Tenants that do not appear in the files are not affected.
+//! changed it since. Tenants and business units that do not appear in the files are not affected.
 
 use std::{collections::BTreeSet, ops::Bound, sync::Arc};
 
@@ -19,6 +19,7 @@ use super::{
     config_diff,
     document_deletion::is_deletable,
     submitted_files::{parse_restricted, sort_diagnostics},
+    unit_defaults,
 };
 use crate::checks::{config_submitter::ConfigSubmitter, pending_change::RemovedDocuments};
 use crate::model::{
@@ -26,6 +27,7 @@ use crate::model::{
     document_store::DocumentStore,
     parsed_document::ParsedDocument,
     temporary_assignments,
+    user_rights::DocumentAccess,
 };
 
 /// The maximum number of document names that an error lists when `cordctl apply --prune` would
@@ -90,11 +92,17 @@ pub fn prune(
             .to_owned();
         return Err(vec![DocumentError { message, ..DocumentError::default() }]);
     }
-    let marks = prune_marks.new_marks(&documents);
+    let mut marks = prune_marks.new_marks(&documents);
+    // A unit's files may repeat a shared document, but must not expose it to the tenant's prune.
+    marks.retain(|(key, _)| {
+        stored
+            .get(key)
+            .is_none_or(|it| stored.access_to(author.units(), it) == DocumentAccess::Change)
+    });
     // Nothing is pruned if the files have errors, because a document that failed to parse would
     // look as if it had been removed from them.
     let (removed, kept) = if errors.is_empty() {
-        find_absent(stored, prune_marks, &documents)
+        find_absent(stored, prune_marks, &documents, author.units())
     } else {
         Default::default()
     };
@@ -115,22 +123,32 @@ fn find_absent(
     stored: &DocumentStore,
     prune_marks: &PrunableDocuments,
     documents: &[ParsedDocument],
+    author_units: &[String],
 ) -> (RemovedDocuments, Vec<DocumentChange>) {
     let submitted: BTreeSet<&ConfigKey> = documents.iter().map(|sourced| &sourced.key).collect();
-    // Collect the tenants that have documents in the submitted files, because only those tenants
-    // are pruned. Ignore cluster-wide documents, such as trunks, which can appear in any tenant's
-    // files.
+    let absent = prune_marks
+        .after(None)
+        .filter(|(key, _)| !submitted.contains(key) && is_deletable(key.kind));
+    let absent = absent.filter_map(|(key, digest)| Some((key, stored.get(key)?, digest)));
+    let absent: Vec<_> = absent
+        .filter(|it| stored.access_to(author_units, it.1) == DocumentAccess::Change)
+        .collect();
+
+    // Only the tenants and units that have documents in the files are pruned. Cluster-wide documents,
+    // such as trunks, do not count, because they can appear in any tenant's files.
+    let known = unit_defaults::with_teams_and_agents(stored, documents);
     let own = documents.iter().filter(|sourced| sourced.key.kind.scope != DocumentScope::Cluster);
-    let tenants: BTreeSet<&str> = own.map(|sourced| sourced.document.tenant.as_str()).collect();
+    let owners: BTreeSet<(&str, &str)> = own
+        .map(|it| {
+            let unit =
+                if it.key.kind.name == "Unit" { &it.key.name } else { known.unit_of(&it.document) };
+            (it.document.tenant.as_str(), unit)
+        })
+        .collect();
+
     let (mut removed, mut kept) = (RemovedDocuments::new(), Vec::new());
-    for (key, marked_digest) in prune_marks.after(None).filter(|(key, _)| !submitted.contains(key))
-    {
-        let Some(document) =
-            stored.get(key).filter(|document| tenants.contains(document.tenant.as_str()))
-        else {
-            continue;
-        };
-        if !is_deletable(key.kind) {
+    for &(key, document, marked_digest) in &absent {
+        if !owners.contains(&(document.tenant.as_str(), stored.unit_of(document))) {
             continue;
         }
         if digest(document) == marked_digest {

@@ -20,8 +20,8 @@ use crate::model::{
 };
 use crate::{checks::recording_retention, model::document_kinds};
 
-/// The document kind that can never be deleted, because calls and call records belong to their
-/// tenant permanently.
+/// The document kind that only `cordctl tenant delete` removes, because all of a tenant's data goes
+/// with it.
 const PERMANENT_KIND: &str = "Tenant";
 
 /// Returns whether documents of a kind can be deleted.
@@ -53,8 +53,8 @@ pub fn plan_removal(
                 errors.push(removal_error(
                     &key,
                     "",
-                    "documents of this kind cannot be deleted",
-                    String::new(),
+                    "a tenant is deleted with all of its data, after a grace period",
+                    "`cordctl tenant delete`".to_owned(),
                 ));
             }
             Some(document) => drop(removed.insert(key, Arc::clone(document))),
@@ -162,6 +162,21 @@ pub(crate) fn plan_without(
     (plan, errors)
 }
 
+/// Returns whether a change of a document only removes the queues and skills that are being deleted.
+pub(super) fn is_cleanup(
+    stored: &DocumentStore,
+    removals: &[ConfigKey],
+    before: &Document,
+    after: &Document,
+) -> bool {
+    let listed = removals.iter().filter(|key| ["Queue", "Skill"].contains(&key.kind.name));
+    let removed: RemovedDocuments =
+        listed.filter_map(|key| Some((key.clone(), Arc::clone(stored.get(key)?)))).collect();
+    !removed.is_empty()
+        && DeletedReferenceTargets::new(&removed, stored).without_removed(before).as_ref()
+            == Some(after)
+}
+
 /// Returns the `Forwarding` document of an agent, if it has only the mobile that the agent has set.
 fn own_forwarding(agent: &Document, store: &DocumentStore) -> Option<(ConfigKey, Arc<Document>)> {
     let Some(document::Kind::Agent(user)) = &agent.kind else { return None };
@@ -242,8 +257,8 @@ impl<'a> DeletedReferenceTargets<'a> {
         removed.is_some_and(|document| document.tenant == tenant)
     }
 
-    /// Returns a copy of an `Agent` or `Team` document from which the deleted queues and skills
-    /// have been removed, or `None` for any other kind of document.
+    /// Returns a copy of an agent, a team or a routing profile from which the deleted queues and
+    /// skills have been removed, or `None` for any other kind of document.
     fn without_removed(&self, document: &Document) -> Option<Document> {
         let (tenant, mut changed) = (&document.tenant, document.clone());
         let (queues, skills) = match &mut changed.kind {
@@ -257,6 +272,7 @@ impl<'a> DeletedReferenceTargets<'a> {
                 (&mut agent.queues, &mut agent.skills)
             }
             Some(document::Kind::Team(team)) => (&mut team.queues, &mut team.skills),
+            Some(document::Kind::RoutingProfile(it)) => (&mut it.queues, &mut it.skills),
             _ => return None,
         };
         queues.retain(|member| !self.is_removed("Queue", tenant, &member.queue));

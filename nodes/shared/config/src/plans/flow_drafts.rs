@@ -27,6 +27,8 @@ const LISTED_TITLE_CHARS_MAX: usize = 100;
 pub struct DraftSummary {
     /// The flow's display name.
     pub title: String,
+    /// The business unit that the flow names.
+    pub unit: String,
     /// The recordings that the prompts name.
     pub audio_files: BTreeSet<String>,
 }
@@ -68,6 +70,8 @@ pub fn check_draft(flow: &str, documents: &[DraftDocument]) -> Result<DraftSumma
         if kind == "Flow" && name == flow {
             let title = edited["title"].as_str().unwrap_or_default();
             summary.title = title.chars().take(LISTED_TITLE_CHARS_MAX).collect();
+            let unit = edited["unit"].as_str().filter(|unit| limits::is_name(unit));
+            unit.unwrap_or_default().clone_into(&mut summary.unit);
         } else if !RELATED_KINDS.contains(&kind.as_str()) {
             return Err(problem(
                 "a draft can contain only its own Flow, and Prompt, Schedule, Number and Queue documents",
@@ -95,7 +99,7 @@ pub fn check_draft(flow: &str, documents: &[DraftDocument]) -> Result<DraftSumma
 pub fn plan_draft(
     stored: &DocumentStore,
     cluster_version: u32,
-    tenant: &str,
+    author: &ConfigSubmitter,
     documents: &[DraftDocument],
 ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
     // A document that the draft does not change is left out, so others are free to change it.
@@ -109,9 +113,9 @@ pub fn plan_draft(
         text: document.text.to_owned(),
     };
     let files: Vec<SourceFile> = changed.iter().map(file).collect();
-    let author = ConfigSubmitter::Tenant(tenant.to_owned());
-    let (parsed, errors) = parse_restricted(&author, stored, cluster_version, &files);
-    let plan = sort_diagnostics(apply_planner::plan(stored, parsed, errors, &author), &files)?;
+    let tenant = author.default_tenant();
+    let (parsed, errors) = parse_restricted(author, stored, cluster_version, &files);
+    let plan = sort_diagnostics(apply_planner::plan(stored, parsed, errors, author), &files)?;
 
     let overwrites = |change: &&DocumentChange| {
         let draft = changed.iter().find(|it| it.kind == change.kind && it.name == change.name);
@@ -187,7 +191,7 @@ mod tests {
     /// Returns the planned changes, or else the documents that have errors.
     fn publish(live: &str, draft: &[DraftDocument]) -> Result<Vec<String>, Vec<String>> {
         let describe = |it: DocumentChange| format!("{} {} {}", it.action, it.kind, it.name);
-        match plan_draft(&store(live), u32::MAX, "", draft) {
+        match plan_draft(&store(live), u32::MAX, &ConfigSubmitter::Tenant(String::new()), draft) {
             Ok(plan) => Ok(plan.changes.into_iter().map(describe).collect()),
             Err(errors) => Err(errors.into_iter().map(|error| error.document).collect()),
         }
@@ -198,7 +202,11 @@ mod tests {
         let hash = "a".repeat(64);
         let prompt = json!({ "kind": "Prompt", "name": "new", "text": { "en": "" }, "sound": { "de": hash } });
         let draft = [flow(&json!([{ "queue": "" }])), edit(&prompt)];
-        let summary = DraftSummary { title: "Front desk".to_owned(), audio_files: [hash].into() };
+        let summary = DraftSummary {
+            title: "Front desk".to_owned(),
+            audio_files: [hash].into(),
+            unit: String::new(),
+        };
         assert_eq!(check_draft("front", &draft), Ok(summary));
         assert!(publish(LIVE, &draft).is_err());
     }

@@ -8,12 +8,12 @@ use api_types::v1::{Agent, Document, DocumentError, ScimAccess, UserRole, docume
 use super::{ConfigChangePlan, config_diff};
 use crate::checks::pending_change::RemovedDocuments;
 use crate::model::{
+    document_kinds::agent_in,
     document_kinds::{ConfigKey, key},
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, SourceLocation, field_error},
     scim_keys::{ScimKey, scim_record},
     scim_rules::{follow_groups, is_protected_from_scim, is_same_role, scim_access},
-    usernames::agent_in,
 };
 
 const SET_BY_PROVIDER: &str =
@@ -166,6 +166,8 @@ fn keep_team_and_role(
             agent.role = old.role;
         }
     }
+    let role_units = agent.role_units.clone();
+    let custom_role = agent.custom_role.clone();
     follow_groups(settings, tenant, agent);
 
     // A file that repeats the stored value has not asked for anything.
@@ -178,6 +180,18 @@ fn keep_team_and_role(
                 && !is_same_role(role, agent.role()),
         ),
         ("leads", !leads.is_empty() && leads != old.leads && leads != agent.leads),
+        (
+            "role_units",
+            !role_units.is_empty()
+                && role_units != old.role_units
+                && role_units != agent.role_units,
+        ),
+        (
+            "custom_role",
+            !custom_role.is_empty()
+                && custom_role != old.custom_role
+                && custom_role != agent.custom_role,
+        ),
     ];
     differs.into_iter().filter(|(_, differs)| *differs).map(|(field, _)| field).collect()
 }

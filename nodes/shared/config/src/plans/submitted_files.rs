@@ -33,6 +33,7 @@ pub(crate) fn parse_restricted(
     let keeps_passwords = !author.sees_password_digests(cluster_version);
     let (mut documents, mut errors) = parse_files(files, author, keeps_passwords);
     author.restrict_to_tenant(stored, &mut documents, &mut errors);
+    errors.extend(super::unit_defaults::fill(stored, author.units(), &mut documents));
     if keeps_passwords {
         errors.extend(documents.iter_mut().filter_map(|it| stored_passwords::keep(stored, it)));
     }

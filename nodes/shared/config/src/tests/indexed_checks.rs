@@ -5,7 +5,7 @@ use fastrand::Rng;
 
 use super::*;
 use crate::model::{
-    document_index::reserved_login, document_references::references, usernames::agent_in,
+    document_index::reserved_login, document_kinds::agent_in, document_references::references,
 };
 
 const TENANTS: [&str; 2] = ["", "acme"];

@@ -44,3 +44,15 @@ fn allow_list_rejects_entries_that_could_never_match() {
         assert!(error.contains("is not an IP address or a host name"), "{error}");
     }
 }
+
+#[test]
+fn another_port_or_no_tls_is_another_destination_of_a_secret() {
+    let destination = |fields: &str| {
+        let smpp = format!("host: smsc.example.com, system_id: a, secret: smpp, {fields}");
+        let text = format!("{{ kind: SmsProvider, name: a, sender: Acme, smpp: {{ {smpp} }} }}");
+        let plan = check_text(&[], &text).expect("the provider is valid");
+        crate::secret_destinations(&plan.upserts[0]).remove(0).destination
+    };
+    assert_eq!(destination("port: 3550, tls: true"), "sms smsc.example.com:3550");
+    assert_eq!(destination("port: 3550"), "sms smsc.example.com:3550 without TLS");
+}

@@ -97,6 +97,7 @@ fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages()
         ("voicemail.md", true),
         ("call-monitoring.md", true),
         ("staffing.md", true),
+        ("business-units.md", true),
         ("channel-routing.md", true),
         ("queue-alerts.md", true),
         ("recording.md", true),

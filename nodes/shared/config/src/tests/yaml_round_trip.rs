@@ -597,7 +597,24 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..30) {
+        let kind = match self.0.u8(0..33) {
+            30 => document::Kind::UnitItself(api_types::v1::Unit {
+                name: self.name(),
+                numbers: vec!["+4930555*".to_owned(), "007".to_owned()],
+            }),
+            31 => document::Kind::Role(api_types::v1::Role {
+                name: self.name(),
+                base: api_types::v1::UserRole::Supervisor.into(),
+                scopes: vec!["quality".to_owned(), "history:read".to_owned()],
+            }),
+            32 => {
+                let Agent { name, queues, skills, .. } = self.agent();
+                document::Kind::RoutingProfile(api_types::v1::RoutingProfile {
+                    name,
+                    queues,
+                    skills,
+                })
+            }
             28 => document::Kind::Site(Box::new(api_types::v1::Site {
                 name: self.name(),
                 street: "Straße des 17. Juni: #1".to_owned(),
@@ -685,7 +702,9 @@ impl RandomConfigGenerator {
         };
         let title = ["", "Büro & Söhne", "Анна O'Neil", "null", "- \"x\": #1"][self.0.usize(0..5)]
             .to_owned();
-        Document { kind: Some(kind), title, ..Document::default() }
+        let document = Document { kind: Some(kind), title, ..Document::default() };
+        let can_join = crate::DocumentKind::of(&document).is_some_and(|it| it.0.can_join_unit());
+        Document { unit: if can_join { self.maybe_name() } else { String::new() }, ..document }
     }
 
     fn report(&mut self) -> Report {

@@ -48,7 +48,13 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
                 Some(Reply::Performance(page)) => page.rows.len(),
                 Some(Reply::AgentReport(page)) => page.rows.len(),
                 Some(Reply::Changes(page)) => page.changes.len(),
-                Some(Reply::Contact(_) | Reply::MissedRecordings(_) | Reply::Plain(_)) | None => 0,
+                Some(
+                    Reply::Contact(_)
+                    | Reply::MissedRecordings(_)
+                    | Reply::Plain(_)
+                    | Reply::StoredAuditRecords(_),
+                )
+                | None => 0,
             });
         }
         assert!(rows > 0, "the query \"{name}\" found nothing");

@@ -136,8 +136,22 @@ pub(super) fn is_visible(
     let agents = statement.bind_list(call_agents(visible));
     let teams = statement.bind_list(&visible.teams);
     let queues = statement.bind_list(&visible.queues);
+    let mut by_queue = format!("s.agent || '' IS NULL AND s.queue || '' IN {queues}");
+    if !visible.unit_queues.is_empty() {
+        by_queue += &format!(" OR s.queue || '' IN {}", statement.bind_list(&visible.unit_queues));
+    }
+    if let Some(hidden) = &visible.all_except {
+        let queues = statement.bind_list(&hidden.queues);
+        // A conversation's contacts know the queues that it has left.
+        by_queue += &format!(
+            " OR (s.queue || '' IN {queues}) IS NOT TRUE AND NOT EXISTS (SELECT 1 FROM stored_contacts k
+                WHERE k.tenant = $1 AND k.conversation_id = c.conversation_id AND (k.queue || '' IN {queues}
+                    OR EXISTS (SELECT 1 FROM contact_participants v WHERE v.contact_id = k.contact_id
+                        AND v.kind || '' = 'queue' AND v.name IN {queues})))"
+        );
+    }
     format!(
-        "(s.agent || '' IS NULL AND s.queue || '' IN {queues}
+        "({by_queue}
             OR EXISTS (SELECT 1 FROM conversation_participants v
                 WHERE v.conversation_id = c.conversation_id
                     AND (v.kind || '' = 'agent' AND v.name IN {agents}

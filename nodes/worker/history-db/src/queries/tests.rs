@@ -29,6 +29,7 @@ async fn searches_and_reports_match_the_stored_records() {
         Box::pin(check_report(tenant("report"))).await;
         Box::pin(check_agent_activity(tenant("activity"))).await;
         Box::pin(check_search(tenant("search"))).await;
+        Box::pin(check_units(tenant("units"))).await;
     }
 }
 
@@ -138,6 +139,7 @@ fn supervisor() -> HistoryVisibility {
         queues: vec!["sales".into()],
         teams: vec!["north".into()],
         user: "o'brien\"".into(),
+        ..HistoryVisibility::default()
     }
 }
 
@@ -170,6 +172,46 @@ async fn check_notes(tenant: Tenant) {
             notes.extend(page.contacts.into_iter().map(|contact| contact.notes));
         }
         assert_eq!(notes, expected);
+    }
+}
+
+/// A unit sees the calls of its queues and of its numbers' IVR. A customer's history omits private queues.
+async fn check_units(tenant: Tenant) {
+    let routes: [&[(&str, &str)]; 6] = [
+        &[("sales", "boris"), ("claims", "clara")],
+        &[("claims", "anna")],
+        &[("claims", "clara")],
+        &[("sales", "")],
+        &[("billing", "boris")],
+        &[],
+    ];
+    let calls = (1..).zip(routes).map(|(id, route)| call(id, "+4930111", START_MS + id, route));
+    tenant.store_calls(&calls.collect::<Vec<_>>()).await;
+
+    let names = |name: &str| vec![name.to_owned()];
+    let unit = HistoryVisibility {
+        teams: names("north"),
+        unit_queues: names("sales"),
+        ..Default::default()
+    };
+    let hidden = api_types::v1::HiddenContacts { queues: names("sales"), teams: Vec::new() };
+    let cases = [
+        (unit.clone(), "421"),
+        (HistoryVisibility { unit_numbers: names("5000"), ..unit }, "6421"),
+        (HistoryVisibility { all_except: Some(hidden), ..Default::default() }, "6532"),
+    ];
+    for (visibility, expected) in cases {
+        let filter = Some(SearchContactsRequest::default());
+        let query = Query::Search(ContactSearchQuery { filter, ..Default::default() });
+        let mut found = String::new();
+        for page in tenant
+            .pages(HistoryQueryTask { visibility: Some(visibility), ..tenant.task(query) })
+            .await
+        {
+            let Reply::Contacts(page) = page else { panic!("the reply is not a list of contacts") };
+            found.extend(page.contacts.iter().map(|it| it.call_id.trim_start_matches('0')));
+        }
+        assert_eq!(found, expected);
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use api_types::{
     TenantName,
-    v1::{CallRecording, RecordingLegalHold, RetainedRecording},
+    v1::{CallRecording, RecordingLegalHold, RetainedRecording, RetentionPolicy},
 };
 
 use super::{retention::periods, scoped_holds};
@@ -62,6 +62,37 @@ pub(super) async fn has_tenant_rules(
     tenant: TenantName<&str>,
 ) -> Result<bool, Error> {
     Ok(scoped_holds::has_any(tx, tenant).await? || tx.retention_policy(tenant).await?.has_minimum())
+}
+
+sql_row! {
+    struct QueueSetEnd {
+        queue_set: String,
+        queues: Vec<String> as JsonText = "MIN(CAST(queues AS TEXT))",
+        ended_ms: u64 as Time = "MAX(COALESCE(ended_at, started_at))",
+    }
+}
+
+/// Returns the number of a tenant's legal holds, and when its last minimum retention period ends.
+pub(crate) async fn of_tenant(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    policy: &RetentionPolicy,
+) -> Result<(u64, u64), Error> {
+    let sql = "SELECT (SELECT COUNT(*) FROM stored_recordings WHERE tenant = $1 AND legal_hold IS NOT NULL)
+        + (SELECT COUNT(*) FROM scoped_legal_holds WHERE tenant = $1 AND NOT is_released)";
+    let holds: Vec<u64> = tx.fetch_all(sql, &[tenant.into()]).await?;
+    let holds = holds.into_iter().sum();
+    if !policy.has_minimum() {
+        return Ok((holds, 0));
+    }
+
+    let sql = "SELECT @columns FROM stored_recordings WHERE tenant = $1 GROUP BY queue_set";
+    let ends =
+        tx.fetch_all::<QueueSetEnd>(sql, &[tenant.into()]).await?.into_iter().filter_map(|row| {
+            let days = periods(policy, &row.queue_set, &row.queues).minimum_days;
+            (days > 0).then(|| row.ended_ms.saturating_add(u64::from(days) * DAY_MS))
+        });
+    Ok((holds, ends.max().unwrap_or(0)))
 }
 
 /// Parses the column `legal_hold`, which has one reason per line.

@@ -75,12 +75,28 @@ async fn ranking(
     change: impl Fn(&mut HistoryQueryTask),
 ) -> Vec<String> {
     let request = GetCallQualityReportRequest { group_by: group_by.into(), ..Default::default() };
-    let mut task = task("GetCallQualityReport", &request);
+    ranking_of(db, &request, change).await
+}
+
+/// Returns the rows of all pages.
+async fn ranking_of(
+    db: &Database,
+    request: &GetCallQualityReportRequest,
+    change: impl Fn(&mut HistoryQueryTask),
+) -> Vec<String> {
+    let mut task = HistoryQueryTask { page_size: 1, ..task("GetCallQualityReport", request) };
     change(&mut task);
-    let Some(Reply::Plain(bytes)) = db.answer(&task).await.expect("it succeeds").reply else {
-        panic!()
-    };
-    let rows = CallQualityReport::decode(&bytes[..]).expect("it is a report").rows;
+    let mut rows = Vec::new();
+    while rows.is_empty() || task.after.is_some() {
+        let result = db.answer(&task).await.expect("it succeeds");
+        let Some(Reply::Plain(bytes)) = result.reply else { panic!() };
+        let page = CallQualityReport::decode(&bytes[..]).expect("it is a report").rows;
+        if page.is_empty() {
+            break;
+        }
+        rows.extend(page);
+        task.after = result.next;
+    }
     rows.iter()
         .map(|it| format!("{} {} {:?} {} {}", it.name, it.legs, it.mos, it.poor, it.dropped))
         .collect()
@@ -127,6 +143,14 @@ async fn legs_are_stored_once_and_shown_with_their_call() {
         let team = HistoryVisibility { teams: vec!["team-anna".into()], ..Default::default() };
         let own = ranking(&db, "agent", |task| task.visibility = Some(team.clone())).await;
         assert_eq!(own, ["anna 1 Some(4.37) 0 0"]);
+        for (agent, team) in [("anna", ""), ("", "team-anna")] {
+            let request = GetCallQualityReportRequest {
+                agent: agent.into(),
+                team: team.into(),
+                ..Default::default()
+            };
+            assert_eq!(ranking_of(&db, &request, |_| ()).await, own);
+        }
         assert!(ranking(&db, "agent", |task| task.tenant = "other".into()).await.is_empty());
 
         let filter = |problem: &str| ListProblemCallsRequest {

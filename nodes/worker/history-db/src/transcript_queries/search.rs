@@ -229,7 +229,8 @@ impl Search<'_> {
         }
         let tokenizer = Tokenizer::new(tenant_of(self.task));
         let agents = agents.into_iter().map(|agent| tokenizer.attribute("agent", agent));
-        let queues = visible.queues.iter().map(|queue| tokenizer.attribute("unanswered", queue));
+        let kind = if visible.unit_queues.is_empty() { "unanswered" } else { "queue" };
+        let queues = visible.queues.iter().map(|queue| tokenizer.attribute(kind, queue));
         Ok(Some(TokenQuery::Any(agents.chain(queues).map(TokenQuery::Token).collect())))
     }
 

@@ -125,6 +125,20 @@ impl RecordingStore {
         Ok(self.main.delete_object(name).await?.lock)
     }
 
+    /// Deletes a batch of a folder's objects, in the main store and in that for chunks.
+    pub(super) async fn delete_folder(
+        &self,
+        name: &str,
+    ) -> Result<object_storage::Deletion, RecordingError> {
+        let mut total = self.main.delete_folder(name).await?;
+        if let Some(chunk_store) = &self.chunk_store {
+            let deletion = chunk_store.delete_folder(name).await?;
+            (total.count, total.lock) =
+                (total.count + deletion.count, total.lock.or(deletion.lock));
+        }
+        Ok(total)
+    }
+
     /// Deletes what a versioned bucket has kept of an object's earlier contents.
     pub(super) async fn delete_noncurrent_versions(
         &self,

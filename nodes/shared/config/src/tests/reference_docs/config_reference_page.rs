@@ -18,7 +18,7 @@ use std::fmt::Write as _;
 use super::{definition, list_values, quoted, table_row};
 use crate::{DocumentKind, DocumentScope, limits, yaml::yaml_key_aliases::ALIASES};
 use reference_table_rows::{ReferenceTableRow, described, lookup, requirement, row, scalar_rows};
-use value_types::{name, text, words};
+use value_types::{ValueType, name, text, words};
 
 const INTRODUCTION: &str = "\
 # Configuration reference
@@ -119,14 +119,21 @@ fn generate() -> ConfigReferencePage {
     let links: Vec<String> = DocumentKind::user_kinds()
         .map(|kind| format!("[{}](#{})", kind.name, kind.name.to_lowercase()))
         .collect();
+    let in_units = DocumentKind::user_kinds().filter(|kind| kind.can_join_unit());
+    let in_units: Vec<&str> = in_units.map(|kind| kind.name).collect();
     page.section(
         "## Common fields",
-        "Every document has the fields below, except that Tenant and Trunk documents have no `tenant` field.",
+        &format!(
+            "Every document has the fields below, except that Tenant and Trunk documents have no `tenant` field. Only \
+             these kinds have the field `unit`: {}.",
+            in_units.join(", ")
+        ),
         &[
             described("kind", kinds.worded(&links.join(", ")), "The type of the document.").required(),
             described("name", name(), "The name by which other documents refer to this document.").required(),
             row("title", "Document.title", text(limits::TITLE_CHARS_MAX)),
             row("tenant", "Document.tenant", name()),
+            row("unit", "Document.unit", ValueType::Reference("Unit")),
         ],
     );
     for kind in DocumentKind::user_kinds() {

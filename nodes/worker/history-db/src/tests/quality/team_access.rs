@@ -22,7 +22,7 @@ const CALLS: [u64; 5] = [1, 2, 3, 4, 5];
 fn supervisor(team: &str, members: &[&str]) -> HistoryVisibility {
     let user = format!("{team}-lead");
     let agents = members.iter().map(|name| (*name).to_owned()).chain([user.clone()]).collect();
-    HistoryVisibility { agents, teams: vec![team.into()], user, queues: Vec::new() }
+    HistoryVisibility { agents, teams: vec![team.into()], user, ..HistoryVisibility::default() }
 }
 
 fn enters(agent: &str, team: &str, state: &str, at_ms: u64) -> Record {

@@ -94,6 +94,15 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
         "Site" => vec![row("country", "Site.country", country()).required()],
         "Destination" => vec![row("sip", "Destination.sip", formatted("sip-uri", "SIP URI"))],
         "Team" => membership("Team"),
+        "RoutingProfile" => queues_and_skills("RoutingProfile"),
+        "Unit" => {
+            let number = TextFormat::PhoneNumber.into();
+            vec![row("numbers", "Unit.numbers", one_or_more(number, limits::UNIT_NUMBERS_MAX))]
+        }
+        "Role" => {
+            let scopes = one_or_more(words(api_types::token_scopes::names()), None);
+            vec![row("scopes", "Role.scopes", scopes).required()]
+        }
         "Report" => vec![
             row("only", "Report.only", one_or_more(name(), limits::REPORT_NAMES_MAX)),
             row("at", "Report.at", formatted("time-of-day", "time of day")),
@@ -267,18 +276,21 @@ pub(super) fn queue(page: &mut ConfigReferencePage, kind: DocumentKind) {
 }
 
 /// Returns the reference table rows for the YAML keys that agents and teams share.
-fn membership(message: &str) -> Vec<ReferenceTableRow> {
+fn queues_and_skills(message: &str) -> Vec<ReferenceTableRow> {
     let queues = list(
         either([Reference("Queue"), section("queue-membership", "queue membership")]),
         limits::AGENT_QUEUES_MAX,
     );
+    vec![row("queues", &format!("{message}.queues"), queues), skills(&format!("{message}.skills"))]
+}
+
+fn membership(message: &str) -> Vec<ReferenceTableRow> {
     let calls_out = either([words(["no", "national", "all"]), prefixes(limits::CALLS_OUT_MAX)]);
-    vec![
-        row("queues", &format!("{message}.queues"), queues),
-        skills(&format!("{message}.skills")),
+    let rest = vec![
         row("channels", &format!("{message}.channels"), section("channel-capacity", "capacities")),
         row("calls_out", &format!("{message}.calls_out"), calls_out),
-    ]
+    ];
+    [queues_and_skills(message), rest].concat()
 }
 
 pub(super) fn agent(page: &mut ConfigReferencePage, kind: DocumentKind) {

@@ -11,7 +11,7 @@ pub(super) fn to_json(sections: &[(String, Vec<ReferenceTableRow>)]) -> String {
     let kinds: Map<String, Json> = DocumentKind::user_kinds()
         .map(|kind| {
             let is_cluster_wide = kind.scope == DocumentScope::Cluster;
-            let json = json!({"path": kind.cli_names[1], "isClusterWide": is_cluster_wide});
+            let json = json!({"path": kind.cli_names[1], "isClusterWide": is_cluster_wide, "canJoinUnit": kind.can_join_unit()});
             (kind.name.to_owned(), json)
         })
         .collect();

@@ -15,10 +15,13 @@ use super::{
 use crate::{limits, values::time_syntax::DisplayDuration, yaml::yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 43] = [
+const REFERENCES: [(&str, &str); 48] = [
+    ("Agent.custom_role", "Role"),
     ("Agent.excluded_queues", "Queue"),
     ("Agent.excluded_skills", "Skill"),
     ("Agent.leads", "Team"),
+    ("Agent.role_units", "Unit"),
+    ("Agent.routing_profile", "RoutingProfile"),
     ("Agent.site", "Site"),
     ("Agent.team", "Team"),
     ("Centre.site", "Site"),
@@ -37,7 +40,9 @@ const REFERENCES: [(&str, &str); 43] = [
     ("Category.queues", "Queue"),
     ("Centre.transfer_prompt", "Prompt"),
     ("Centre.recording_announcement", "Prompt"),
+    ("Group.custom_role", "Role"),
     ("Group.leads", "Team"),
+    ("Group.role_units", "Unit"),
     ("Group.team", "Team"),
     ("ChatSettings.after_hours_inbox", "Inbox"),
     ("Inbox.provider", "SmsProvider"),
@@ -194,6 +199,7 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
         "Inbox.type",
         "InboxRoute.queue",
         "MailServer.host",
+        "Role.base",
         "SavedReply.text",
         "SmppSettings.host",
         "SmppSettings.secret",
