@@ -66,7 +66,7 @@ pub(crate) fn build_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, route
             former_sip: previous.to_string(),
             rang,
             may_return,
-            pauses_silently: leg.quality.as_ref().is_some_and(|it| it.pauses_silently),
+            silence_suppression: leg.quality.as_ref().map_or(0, |it| it.silence_suppression),
         }
     });
 

@@ -20,7 +20,7 @@ pub(crate) fn report_leg_quality(cx: &mut Context, report: &ReportLegQuality) ->
     if let Some(quality) = report.quality {
         let saved = row.quality.get_or_insert_default();
         saved.update(report.owner_epoch, quality);
-        saved.pauses_silently = report.pauses_silently;
+        saved.silence_suppression = report.silence_suppression;
     }
     Ok(CommandAccepted)
 }

@@ -42,6 +42,7 @@ impl AuthConfigSnapshot {
                     .into(),
                 role: api_token_role(token).to_owned(),
                 scopes: token.scopes.clone(),
+                role_units: token.units.clone(),
                 expires_at_ms: token.expires_at_ms,
                 ..entry(AccessKind::ApiToken, API_TOKEN_USER_PREFIX, &token.name, &token.created_by)
             }
@@ -81,6 +82,9 @@ impl AuthConfigSnapshot {
             status: status.into(),
             role: role_in(user).to_string(),
             supervised_teams: agent.leads.clone(),
+            role_units: config::RoleLimits::of_user(&self.documents, user).units,
+            custom_role: agent.custom_role.clone(),
+            scopes: self.documents.scopes_of(user).to_vec(),
             login_methods: methods.map(|method| method.word().to_owned()).collect(),
             is_provisioned: record.is_some(),
             is_emergency_account: self.documents.is_emergency_account(&user.tenant, &agent.name),

@@ -64,4 +64,12 @@ impl ApiTokenStore {
         self.by_hash.remove(&token.sha256);
         true
     }
+
+    /// Forgets a deleted tenant.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        let names: Vec<String> = self.of_tenant(tenant).map(|token| token.name.clone()).collect();
+        for name in names {
+            self.remove(tenant, &name);
+        }
+    }
 }

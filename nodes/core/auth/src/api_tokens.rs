@@ -3,7 +3,7 @@
 //! A token is a prefix and 256 random bits, which is too many to guess, so a plain SHA-256 hash
 //! protects it. Refusing a wrong token costs one hash and one lookup, and stores nothing.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use api_types::TenantName;
 use mtls::{API_TOKEN_PREFIX, AccessRole};
@@ -100,7 +100,7 @@ impl AuthConfigSnapshot {
             recording_link: None,
             document: Arc::new(document),
             documents: Arc::clone(&self.documents),
-            queues: OnceLock::new(),
+            reach: Default::default(),
         })
     }
 
@@ -119,11 +119,6 @@ impl AuthenticatedUser {
     /// Returns whether this user is an API token rather than a person.
     pub const fn is_api_token(&self) -> bool {
         self.api_token.is_some()
-    }
-
-    /// Returns the scopes to which the user's API token is limited. An empty list means no limit.
-    pub fn token_scopes(&self) -> &[String] {
-        self.api_token.as_ref().map_or(&[], |token| token.scopes.as_slice())
     }
 }
 
@@ -202,6 +197,7 @@ mod tests {
             api_tokens,
             keys: TokenSigningKeys::derive(&[7; 32]),
             cluster_version: cluster_version::LATEST_VERSION,
+            suspended_tenants: Default::default(),
             tenants: BTreeMap::new(),
         });
     }

@@ -52,6 +52,7 @@ impl Authenticator {
         };
         let tenant = TenantName::new(&visitor.tenant).into_owned();
         let tenant_number = *config.tenants.get(&tenant).ok_or_else(unknown)?;
+        config.require_active(tenant.as_ref()).map_err(|_| unknown())?;
         let found = config.documents.find("Inbox", tenant.wire_name(), &visitor.inbox);
         let inbox = match found.and_then(|document| document.kind.as_ref()) {
             Some(document::Kind::Inbox(inbox)) if inbox.r#type() == InboxType::Chat => inbox,
@@ -185,6 +186,7 @@ mod tests {
             api_tokens: crate::ApiTokenStore::default(),
             keys: TokenSigningKeys::derive(&[7; 32]),
             cluster_version: 15,
+            suspended_tenants: Default::default(),
             tenants: BTreeMap::new(),
         };
         ChatInbox {

@@ -115,6 +115,7 @@ mod tests {
             api_tokens: ApiTokenStore::default(),
             keys: TokenSigningKeys::derive(&[7; 32]),
             cluster_version: cluster_version::LATEST_VERSION,
+            suspended_tenants: Default::default(),
             tenants: BTreeMap::new(),
         }
     }

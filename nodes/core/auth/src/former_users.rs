@@ -62,6 +62,12 @@ impl FormerUsers {
     pub fn remove(&mut self, tenant: &str, name: &str) {
         self.0.remove(&(name.to_owned(), tenant.to_owned()));
     }
+
+    /// Forgets a deleted tenant.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        self.0 =
+            std::mem::take(&mut self.0).into_iter().filter(|(key, _)| key.0 != tenant).collect();
+    }
 }
 
 /// Returns the first field in which a document differs from what a deleted user had. A document

@@ -32,6 +32,7 @@ mod sso_login;
 mod sso_state;
 mod totp;
 mod user_activity;
+mod user_reach;
 mod wallboards;
 
 use std::{
@@ -39,16 +40,14 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     net::IpAddr,
-    sync::{Arc, OnceLock, PoisonError, RwLock},
+    sync::{Arc, PoisonError, RwLock},
 };
 
 use api_types::TenantName;
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind, DocumentStore};
 use mtls::AccessRole;
-use proto::v1::{
-    Agent, ApiToken, Centre, Document, Flow, Provider, Queue, Team, UserRole, document,
-};
+use proto::v1::{Agent, ApiToken, Centre, Document, Flow, Provider, Queue, UserRole, document};
 use tonic::Status;
 
 use api_token_rate_limit::ApiTokenRateLimiter;
@@ -76,6 +75,7 @@ pub use sso_login::SsoAgentMatch;
 pub use sso_state::PendingSsoLogin;
 pub use totp::TotpSeeds;
 pub use user_activity::LastActivity;
+use user_reach::UserReach;
 pub use wallboards::{WALLBOARD_USER_PREFIX, wallboard_token};
 
 /// Verifies passwords and sessions against the users in the cluster's configuration. Clones share
@@ -127,6 +127,8 @@ pub struct AuthConfigSnapshot {
     pub cluster_version: u32,
     /// The numeric ID of each tenant.
     pub tenants: BTreeMap<TenantName, u32>,
+    /// The tenants that are waiting for their deletion, whose users and visitors are refused.
+    pub suspended_tenants: BTreeSet<TenantName>,
 }
 
 /// A logged-in user, with the role and settings from the current configuration.
@@ -145,14 +147,7 @@ pub struct AuthenticatedUser {
     pub recording_link: Option<RecordingLinkClaims>,
     document: Arc<Document>,
     documents: Arc<DocumentStore>,
-    queues: OnceLock<UserQueues>,
-}
-
-/// The queues that a user or the agents of the user's teams serve.
-struct UserQueues {
-    all: BTreeSet<String>,
-    /// The queues that remain when every temporary assignment has ended.
-    permanent: BTreeSet<String>,
+    reach: UserReach,
 }
 
 impl fmt::Debug for Authenticator {
@@ -272,6 +267,15 @@ impl Authenticator {
     /// Fails if the token is invalid, expired or revoked.
     pub fn authenticate(&self, token: &str, now_ms: u64) -> Result<AuthenticatedUser, Status> {
         let snapshot = self.current()?;
+        let user = Self::verify_token(&snapshot, token, now_ms)?;
+        snapshot.require_active(user.tenant.as_ref()).map(|()| user)
+    }
+
+    fn verify_token(
+        snapshot: &AuthConfigSnapshot,
+        token: &str,
+        now_ms: u64,
+    ) -> Result<AuthenticatedUser, Status> {
         if recording_links::is_link(token) {
             return snapshot.authenticate_recording_link(token, now_ms);
         }
@@ -346,6 +350,7 @@ impl Authenticator {
         now_ms: u64,
     ) -> Result<AuthenticatedUser, Status> {
         let snapshot = self.current()?;
+        snapshot.require_active(user.tenant.as_ref())?;
         if let Some(token) = &user.api_token {
             return snapshot.api_token_user(&token.sha256, now_ms);
         }
@@ -403,6 +408,15 @@ impl AuthConfigSnapshot {
         find(&self.documents, name).cloned()
     }
 
+    fn require_active(&self, tenant: TenantName<&str>) -> Result<(), Status> {
+        if self.suspended_tenants.iter().all(|suspended| suspended.as_ref() != tenant) {
+            return Ok(());
+        }
+        Err(Status::unauthenticated(
+            "this tenant is suspended and will be deleted; ask the cluster's admin",
+        ))
+    }
+
     fn find_active(&self, name: &str) -> Option<Arc<Document>> {
         self.find(name).filter(|document| !config::is_deactivated(document))
     }
@@ -418,6 +432,7 @@ impl AuthConfigSnapshot {
         if config::is_deactivated(&found) {
             return Err(Status::unauthenticated("this account is deactivated; ask an admin"));
         }
+        self.require_active(TenantName::new(&found.tenant))?;
         let limits = SessionLimits::of(self.documents.login_policy_of(&found.tenant));
         let claims = SessionClaims {
             // A node of the previous release cannot read a token with a method.
@@ -470,7 +485,7 @@ impl AuthConfigSnapshot {
             recording_link: None,
             document,
             documents: Arc::clone(&self.documents),
-            queues: OnceLock::new(),
+            reach: Default::default(),
         }
     }
 }
@@ -537,74 +552,13 @@ impl AuthenticatedUser {
         tenant_settings(&self.documents, self.tenant.as_ref())
     }
 
-    /// Returns the teams to which a supervisor is limited. An empty list means the whole tenant.
-    pub fn supervised_teams(&self) -> &[String] {
-        self.agent()
-            .filter(|_| self.role == AccessRole::Supervisor)
-            .map_or(&[], |agent| agent.leads.as_slice())
-    }
-
     fn colleague(&self, name: &str) -> Option<&Document> {
         self.documents.find("Agent", self.tenant.wire_name(), name)
-    }
-
-    /// Returns whether an agent is in a team that this user supervises.
-    pub fn supervises_agent(&self, name: &str) -> bool {
-        let agent = self.colleague(name).and_then(agent_in);
-        agent.is_some_and(|agent| {
-            !agent.team.is_empty() && self.supervised_teams().contains(&agent.team)
-        })
-    }
-
-    /// Returns the agents in the teams that this user supervises.
-    pub fn supervised_agents(&self) -> impl Iterator<Item = &str> {
-        let tenant = self.tenant.wire_name();
-        let teams = self.supervised_teams().iter();
-        let members = teams.flat_map(move |team| self.documents.agents_of_team(tenant, team));
-        members.filter_map(|document| agent_in(document)).map(|agent| agent.name.as_str())
     }
 
     /// Returns the role of another agent, or `None` if the user's tenant has no such agent.
     pub fn role_of(&self, name: &str) -> Option<AccessRole> {
         self.colleague(name).map(role_in)
-    }
-
-    /// Returns the user's own queues, and those of the teams that the user supervises and of their
-    /// agents.
-    pub fn queues(&self) -> &BTreeSet<String> {
-        &self.queues.get_or_init(|| self.find_queues()).all
-    }
-
-    /// Returns the same queues as [`Self::queues`], but ignores temporary assignments.
-    pub fn permanent_queues(&self) -> &BTreeSet<String> {
-        &self.queues.get_or_init(|| self.find_queues()).permanent
-    }
-
-    fn find_queues(&self) -> UserQueues {
-        let (documents, tenant) = (&*self.documents, self.tenant.wire_name());
-        let (mut all, mut permanent) = (BTreeSet::new(), BTreeSet::new());
-        if let Some(agent) = self.agent() {
-            let names = |agent: Agent| agent.queues.into_iter().map(|member| member.queue);
-            all.extend(names(config::effective_agent(documents, tenant, agent)));
-            permanent.extend(names(config::permanent_agent(documents, tenant, agent)));
-        }
-
-        for team in self.supervised_teams() {
-            let shared = self.team_named(team).into_iter().flat_map(|team| &team.queues);
-            let shared = shared.map(|member| (member.queue.as_str(), false));
-            for (queue, is_temporary) in
-                shared.chain(documents.assignments().queues_of_team(tenant, team))
-            {
-                all.insert(queue.to_owned());
-                if !is_temporary {
-                    permanent.insert(queue.to_owned());
-                }
-            }
-        }
-        if !self.supervised_teams().is_empty() {
-            all.extend(permanent.iter().cloned());
-        }
-        UserQueues { all, permanent }
     }
 
     /// Returns the configuration of a queue in the user's tenant.
@@ -646,12 +600,10 @@ impl AuthenticatedUser {
 
     /// Returns true if the user is an admin of a tenant in which nobody serves a queue yet.
     pub fn needs_setup(&self) -> bool {
-        self.role == AccessRole::Admin && !self.documents.has_queue_members(self.tenant.wire_name())
-    }
-
-    fn team_named(&self, name: &str) -> Option<&Team> {
-        let document = self.documents.find("Team", self.tenant.wire_name(), name)?;
-        if let Some(document::Kind::Team(team)) = &document.kind { Some(team) } else { None }
+        self.role == AccessRole::Admin
+            && !self.is_limited()
+            && self.scopes().is_empty()
+            && !self.documents.has_queue_members(self.tenant.wire_name())
     }
 
     /// Returns the dialling rules of the tenant's country, if it has one.
@@ -674,6 +626,8 @@ impl AuthenticatedUser {
     pub fn has_same_visibility(&self, other: &Self) -> bool {
         let alike = || {
             self.document == other.document
+                && self.limits() == other.limits()
+                && self.scopes() == other.scopes()
                 && self.queues() == other.queues()
                 && self.permanent_queues() == other.permanent_queues()
         };

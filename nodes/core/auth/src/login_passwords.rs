@@ -70,4 +70,12 @@ impl LoginPasswords {
             self.0.remove(&row.agent);
         }
     }
+
+    /// Forgets a deleted tenant.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        self.0 = std::mem::take(&mut self.0)
+            .into_iter()
+            .filter(|(_, row)| row.tenant != tenant)
+            .collect();
+    }
 }

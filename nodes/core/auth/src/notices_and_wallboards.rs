@@ -95,4 +95,11 @@ impl NoticesAndWallboards {
             Arc::make_mut(&mut self.0).notices.retain(|_, row| row.until_ms > now_ms);
         }
     }
+
+    /// Forgets a deleted tenant.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        let rows = Arc::make_mut(&mut self.0);
+        rows.notices.retain(|key, _| key.0 != tenant);
+        rows.wallboards.retain(|key, _| key.0 != tenant);
+    }
 }

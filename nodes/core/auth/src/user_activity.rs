@@ -53,6 +53,12 @@ impl LastActivity {
     pub fn remove(&mut self, tenant: &str, name: String) {
         self.0.remove(&(tenant.to_owned(), name));
     }
+
+    /// Forgets a deleted tenant.
+    pub fn remove_tenant(&mut self, tenant: &str) {
+        self.0 =
+            std::mem::take(&mut self.0).into_iter().filter(|(key, _)| key.0 != tenant).collect();
+    }
 }
 
 impl PendingActivity {

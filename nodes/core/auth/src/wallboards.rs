@@ -1,7 +1,7 @@
 //! Authenticates wallboard links. A link shows only its tenant's wallboard, needs no login and
 //! stays valid until it is revoked.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use api_types::TenantName;
 use proto::v1::{Agent, Document, Notice, UserRole, Wallboard, WallboardLink, document};
@@ -65,7 +65,7 @@ impl AuthConfigSnapshot {
             kind: Some(document::Kind::Agent(agent)),
             tenant,
             title,
-            standard_keys: false,
+            ..Document::default()
         };
         Some(AuthenticatedUser {
             name: format!("{WALLBOARD_USER_PREFIX}{}", row.name),
@@ -84,7 +84,7 @@ impl AuthConfigSnapshot {
             recording_link: None,
             document: Arc::new(document),
             documents: Arc::clone(&self.documents),
-            queues: OnceLock::new(),
+            reach: Default::default(),
         })
     }
 }
@@ -115,7 +115,9 @@ impl Authenticator {
         let Ok(snapshot) = self.current() else { return Vec::new() };
         let title =
             |by: &str| snapshot.find(by).map(|document| document.title.clone()).unwrap_or_default();
-        let current = snapshot.desk_displays.notices(user.tenant.wire_name(), user.team(), now_ms);
+        let team =
+            user.agent().map(|it| config::recorded_team(&user.document, it)).unwrap_or_default();
+        let current = snapshot.desk_displays.notices(user.tenant.wire_name(), &team, now_ms);
         current.into_iter().map(|notice| (notice.clone(), title(&notice.by))).collect()
     }
 }

@@ -450,7 +450,9 @@ impl RecordWriter {
 
     fn write(&self, shard: u32, index: u64, records: &[Record]) -> Result<(), RaftStoreError> {
         let encoded: Vec<_> = match shard == statistics_shard(shard) {
-            true => interval_statistics::pack(records),
+            true => interval_statistics::pack(
+                records.iter().filter(|it| !self.tombstones.is_of_deleted_tenant(it)),
+            ),
             false => {
                 let encode = |record: &Record| {
                     let redacted = self.tombstones.redacted(record);

@@ -36,6 +36,7 @@ mod secret_store;
 mod session_revocation;
 mod sso_bindings;
 mod staged_config_change;
+mod tenant_deletion;
 mod tenant_registry;
 mod tombstones;
 mod user_accounts;
@@ -101,6 +102,7 @@ pub struct Directory {
     recent_configs: config_version_cache::ConfigVersionCache,
     nodes: node_registry::NodeRegistry,
     tenants: tenant_registry::TenantRegistry,
+    deleted_tenants: Vec<proto::v1::DeletedTenant>,
     audit: audit_log::AuditLog,
     proposal_results: proposal_deduplication::ProposalResults,
     prompt_audio: prompt_audio::TtsResults,
@@ -219,6 +221,7 @@ impl Directory {
             Some(Kind::ChangeIdempotencyRecord(change)) => {
                 return self.change_idempotency_record(change, staged);
             }
+            Some(Kind::ChangeTenantDeletion(change)) => return self.change_tenant_deletion(change),
             Some(Kind::NoteSounds(results)) => return self.record_tts_results(results),
             Some(Kind::Found(bootstrap_entry)) => {
                 self.bootstrap(bootstrap_entry)?;
@@ -344,6 +347,9 @@ impl Directory {
         self.prune_marks = managed;
         self.follow_users(&changed_users, &history_entry.by);
         self.follow_policies(&previous, &history_entry.by);
+        if provisioning.is_none() {
+            self.follow_roles_and_units(&previous, &history_entry.by);
+        }
         self.remember_destinations(replaced_destinations);
         if let Some(records) = provisioning {
             (self.config_history, self.provisioned) = records;

@@ -69,7 +69,8 @@ fn declared_roles(method: &Method) -> AccessRoleSet {
 ///
 /// In addition to the role check, some methods require a client certificate, some are closed to
 /// wallboard links or API tokens, and cluster-wide methods are limited to users of the default
-/// tenant. An API token with scopes also needs the method's scope.
+/// tenant. A role that is limited to business units opens only the methods that respect them. An API
+/// token with scopes and a custom role also need the method's scope.
 ///
 /// # Errors
 ///
@@ -110,9 +111,18 @@ pub fn authorize_session(path: &str, user: &AuthenticatedUser) -> Result<(), ton
         );
         return Err(tonic::Status::permission_denied(why));
     }
+    if !user.units().is_empty() && method.is_some_and(|method| !method.units) {
+        return Err(tonic::Status::permission_denied(format!(
+            "{name} affects the whole tenant, but the role of {} is limited to the business unit {}",
+            user.name,
+            user.units().join(", ")
+        )));
+    }
+
     // If the role is refused too, that error is reported, because no scope would help.
     match method.filter(|method| declared_roles(method).contains(user.role)) {
-        Some(method) => require_method_scope(user.token_scopes(), method.name),
+        Some(method) if method.self_service && !user.is_api_token() => Ok(()),
+        Some(method) => require_method_scope(user.scopes(), method.name),
         None => Ok(()),
     }
 }
@@ -133,11 +143,11 @@ fn require_method_scope(scopes: &[String], method: &str) -> Result<(), tonic::St
     }
 }
 
-/// Returns the scopes of the request's API token. An empty list means that no scope limits the
-/// client.
+/// Returns the scopes of the request's API token or custom role. An empty list means that no scope
+/// limits the client.
 pub fn scopes_of<T>(request: &tonic::Request<T>) -> &[String] {
     let user = request.extensions().get::<Arc<AuthenticatedUser>>();
-    user.map_or(&[], |user| user.token_scopes())
+    user.map_or(&[], |user| user.scopes())
 }
 
 /// Requires all of the `needed` scopes for an action, such as `read voicemail`. The error names the
@@ -159,20 +169,20 @@ pub fn require_scopes(
     }
 }
 
-/// Refuses an action to every API token that has scopes.
+/// Refuses an action to every API token and custom role that has scopes.
 pub fn require_no_scopes(scopes: &[String], action: &str) -> Result<(), tonic::Status> {
     if scopes.is_empty() {
         return Ok(());
     }
     Err(tonic::Status::permission_denied(format!(
-        "an API token with scopes may not {action}, because that would reach beyond its scopes; \
-         use a token without scopes"
+        "an API token with scopes may not {action}, and neither may a custom role, because that would \
+         reach beyond its scopes; use a token or a role without scopes"
     )))
 }
 
 fn scope_refusal(scopes: &[String], action: &str, missing: &str) -> tonic::Status {
     tonic::Status::permission_denied(format!(
-        "the API token needs {missing} to {action}, but has only {}; create a new token",
+        "the API token or custom role needs {missing} to {action}, but has only {}",
         scopes.join(", ")
     ))
 }

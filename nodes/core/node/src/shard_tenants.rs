@@ -46,6 +46,8 @@ pub const FIRST_INSTALLED_TENANT: u32 = 1 << 16;
 /// Maximum number of tenants that a shard tracks, including those that have moved away. Attempts to
 /// create or move in further tenants are ignored.
 pub const TENANTS_PER_SHARD_MAX: usize = 10_000;
+/// The ID of the move that drops a deleted tenant. No later move can install it again.
+pub const DELETION_MOVE: u64 = u64::MAX;
 /// Maximum size in bytes of a tenant's state that can be moved.
 pub const STATE_BYTES_MAX: u64 = 1 << 30;
 
@@ -55,6 +57,8 @@ pub struct ShardTenants {
     shard: u32,
     hosted: BTreeMap<u32, HostedTenant>,
     saving: Option<SnapshotInProgress>,
+    /// Derived from `hosted`. Raft asks for it after every entry.
+    deletions: u64,
 }
 
 /// One tenant's entry on a shard.
@@ -124,7 +128,12 @@ impl ShardTenants {
     /// Creates the state of a new shard, which hosts the tenant with the same number.
     #[must_use]
     pub fn new(shard: u32) -> Self {
-        Self { shard, hosted: BTreeMap::from([(shard, HostedTenant::new_active())]), saving: None }
+        Self {
+            shard,
+            hosted: BTreeMap::from([(shard, HostedTenant::new_active())]),
+            saving: None,
+            deletions: 0,
+        }
     }
 
     /// Returns the state of a tenant that is active on this shard, even if it is quarantined.
@@ -177,6 +186,19 @@ impl ShardTenants {
             HostedTenantState::Gone => TenantHostingStatus::Gone,
         };
         (status, hosted.move_id)
+    }
+
+    /// Returns the number of tenants that were deleted from this shard.
+    #[must_use]
+    pub const fn deletions(&self) -> u64 {
+        self.deletions
+    }
+
+    fn count_deletions(&mut self) {
+        let is_deleted = |it: &&HostedTenant| {
+            it.move_id == DELETION_MOVE && matches!(it.state, HostedTenantState::Gone)
+        };
+        self.deletions = self.hosted.values().filter(is_deleted).count() as u64;
     }
 
     /// Returns whether this shard has an entry for the tenant, even one that has left.
@@ -327,6 +349,7 @@ impl ShardTenants {
             }
             None | Some(_) => {}
         }
+        self.count_deletions();
         TenantHostingChange::Unchanged
     }
 

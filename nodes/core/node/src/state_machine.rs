@@ -140,7 +140,7 @@ impl StateMachine for ShardStateMachine {
     fn purge_epoch(&self) -> u64 {
         match self {
             Self::Directory(directory) => directory.state().purge_epoch(),
-            Self::Tenants(_) => 0,
+            Self::Tenants(tenants) => tenants.deletions(),
         }
     }
 

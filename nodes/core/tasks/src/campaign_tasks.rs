@@ -33,7 +33,7 @@ impl TenantCampaignConfig {
         Some(Self {
             number: row.number,
             cluster: directory.identity()?.cluster.clone(),
-            is_suspended: directory.journal().is_suspended(&row.name),
+            is_suspended: directory.journal().is_suspended(&row.name) || row.delete_at_ms > 0,
             documents: Arc::clone(directory.document_store()),
             subscriptions: subscriptions(directory, [row.tenant_name()]),
             creation_times: directory.campaign_creation_times(row.tenant_name()),

@@ -24,6 +24,7 @@ pub mod recording_archive;
 pub mod sms_delivery;
 pub mod sso_client;
 mod tenant_audit_tasks;
+pub mod tenant_deletion;
 mod transcription;
 pub mod webhook_delivery;
 
@@ -126,6 +127,10 @@ fn spawn_database_tasks(config: &NodeConfig, context: &NodeContext, tasks: &mut 
         metrics: metrics.campaigns.clone(),
     };
     tasks.spawn(dialler.run());
+
+    let deleter =
+        tenant_deletion::TenantDeleter { shards: shards.clone(), dispatcher: dispatcher.clone() };
+    tasks.spawn(deleter.run());
 }
 
 /// The workers schedule the background jobs, for which the directory's leader supplies the keys and

@@ -1,8 +1,8 @@
 //! Looks up the evaluation forms, sampling rules and evaluators in the configuration.
 
-use api_types::TenantName;
+use api_types::{TenantName, token_scopes::Scope};
 use config::DocumentStore;
-use proto::v1::{Agent, EvaluationForm, HistoryVisibility, QualityUser, SamplingRule, document};
+use proto::v1::{EvaluationForm, HistoryVisibility, QualityUser, SamplingRule, document};
 
 /// Returns the forms of a tenant with their titles.
 pub fn forms<'a>(
@@ -45,29 +45,28 @@ pub fn evaluators<'a>(
     tenant: TenantName<&str>,
     names: impl IntoIterator<Item = &'a str>,
 ) -> Vec<QualityUser> {
-    let users = names.into_iter().filter_map(|name| {
-        match documents.find("Agent", tenant.wire_name(), name)?.kind.as_ref()? {
-            document::Kind::Agent(user) if config::can_evaluate(user) && !user.deactivated => {
-                Some(user)
-            }
-            _ => None,
+    let tenant = tenant.wire_name();
+    let evaluator = |name: &str| {
+        let found = documents.find("Agent", tenant, name)?;
+        let document::Kind::Agent(user) = found.kind.as_ref()? else { return None };
+        if !config::can_evaluate(user) || user.deactivated {
+            return None;
         }
-    });
-    let evaluator = |user: &Agent| {
-        let members =
-            user.leads.iter().flat_map(|team| documents.agents_of_team(tenant.wire_name(), team));
-        let agents = members.filter_map(|member| config::key(member)).map(|key| key.name);
-        let limits = HistoryVisibility {
+
+        let visibility = documents.limits_for(found, Scope::Quality)?.teams.map(|teams| {
             // Only workers from before cluster version 15 decide by the current members.
-            agents: agents.collect(),
-            teams: user.leads.clone(),
-            user: user.name.clone(),
-            queues: Vec::new(),
-        };
-        let visibility = (!user.leads.is_empty()).then_some(limits);
-        QualityUser { name: user.name.clone(), visibility, is_admin: false }
+            let members = teams.iter().flat_map(|team| documents.agents_of_team(tenant, team));
+            let agents = members.filter_map(|member| config::key(member)).map(|key| key.name);
+            HistoryVisibility {
+                agents: agents.collect(),
+                user: user.name.clone(),
+                teams,
+                ..Default::default()
+            }
+        });
+        Some(QualityUser { name: user.name.clone(), visibility, is_admin: false })
     };
-    users.map(evaluator).collect()
+    names.into_iter().filter_map(evaluator).collect()
 }
 
 /// Returns the tenant of each sampling rule.

@@ -104,7 +104,12 @@ struct LocalTab {
 
 impl LocalTab {
     fn new(name: &str, has_views: bool) -> Self {
-        let viewer = Viewer { name: name.to_owned(), queues: Vec::new(), scope: Scope::Tenant };
+        let viewer = Viewer {
+            name: name.to_owned(),
+            queues: Vec::new(),
+            owned_queues: Vec::new(),
+            scope: Scope::Tenant,
+        };
         let mut subscriptions = Subscriptions::default();
         subscriptions.open(TAB, SentRows(viewer.clone()));
         Self { viewer, has_views, state: LiveState::default(), subscriptions }

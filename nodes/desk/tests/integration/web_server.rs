@@ -586,3 +586,13 @@ async fn live_updates_fail_over_and_resend_the_full_state() {
         .expect("the WebSocket message is valid");
     assert!(matches!(closed, Message::Close(Some(frame)) if u16::from(frame.code) == 4401));
 }
+
+#[tokio::test]
+async fn browser_is_told_to_keep_using_https() {
+    let behind_proxy =
+        DeskConfig { origin: Some("https://desk.example".into()), ..config(&[unused_address()]) };
+    let has_hsts =
+        async |desk| get(desk, "/").await.contains("strict-transport-security: max-age=31536000");
+    assert!(has_hsts(start_desk_with(behind_proxy).await).await);
+    assert!(!has_hsts(start_desk(&[unused_address()]).await).await);
+}

@@ -51,8 +51,8 @@ pub(crate) struct ReportedQuality {
     pub(super) latest: Option<LegMediaQuality>,
     /// The owner epoch of the latest report.
     pub(super) owner_epoch: u32,
-    /// True if the party sends neither RTP nor RTCP while nobody speaks.
-    pub(crate) pauses_silently: bool,
+    /// A value of `SilenceSuppression`, which only the next gateway reads.
+    pub(crate) silence_suppression: i32,
 }
 
 impl ReportedQuality {

@@ -191,6 +191,14 @@ impl<'a> Selection<'a> {
         let of_agents = states.flat_map(|state| {
             self.agents.iter().filter_map(move |agent| store.of_agent(agent, state))
         });
+        if query.agents_or_queued && query.all_of_queues {
+            // The lists of the queues already have the agents' conversations in them.
+            let keys = of_agents.flatten().map(|(_, key)| *key);
+            let is_elsewhere = |key: &ConversationKey| {
+                !self.queues.contains(&self.cx.conversations[*key].item.queue)
+            };
+            return (complete, self.filter(keys.filter(is_elsewhere)));
+        }
         let is_narrowed = !query.channels.is_empty() || !query.only_queues.is_empty();
         if !is_narrowed && (query.queues.is_empty() || query.agents_or_queued) {
             complete.extend(of_agents);
@@ -226,7 +234,8 @@ impl<'a> Selection<'a> {
         let has_queue = self.queues.contains(&queue);
         let has_agent = !agent.is_empty() && self.agents.contains(agent);
         if self.query.agents_or_queued {
-            return has_agent || has_queue && state == ConversationState::Queued;
+            return has_agent
+                || has_queue && (self.query.all_of_queues || state == ConversationState::Queued);
         }
         (has_queue || self.query.queues.is_empty()) && (has_agent || self.query.agents.is_empty())
     }

@@ -224,7 +224,7 @@ impl GoldenScriptRunner {
                         leg,
                         owner_epoch,
                         quality: media_quality,
-                        pauses_silently: false,
+                        silence_suppression: 0,
                     };
                     self.send(Kind::ReportLegQuality(report));
                     return std::mem::take(&mut self.lines);

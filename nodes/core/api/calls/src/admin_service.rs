@@ -2,6 +2,7 @@
 //! leaders where consistency matters.
 
 use api_types::TenantName;
+use config::DocumentAccess;
 use history::RecordStore;
 use node::{
     acd_proto_conversion,
@@ -91,10 +92,11 @@ impl admin_server::Admin for AdminService {
         request: Request<GetStatusRequest>,
     ) -> Result<Response<Overview>, Status> {
         let scope = TenantScope::of(&request)?;
+        let is_for_tenant = TenantAccessLevel::of(&request).units().is_empty();
         let mut overview = self.querier.node_overview().await;
         // Call and agent totals come from the shard leaders. If a shard has no leader, omit them
         // and still return the status of the nodes.
-        if overview.all_shards_have_leaders() {
+        if overview.all_shards_have_leaders() && is_for_tenant {
             self.querier.add_tenant_overview(&scope, &mut overview).await?;
         }
         let zone = RequestTimes::of(&self.querier.shards, &scope).zone().await;
@@ -105,15 +107,17 @@ impl admin_server::Admin for AdminService {
         overview.status.sms_spool_left_ms = spools.iter().filter_map(|(_, it)| it.left_ms).min();
         let waiting: u64 = spools.iter().map(|(_, it)| it.callbacks).sum();
         overview.status.sms_waiting = u32::try_from(waiting).unwrap_or(u32::MAX);
-        let with_errors = may_see_dependency_errors(&request);
+        let with_errors = may_see_dependency_errors(&request) && is_for_tenant;
         if let Some(history) = overview.status.history.as_mut().filter(|it| !it.error.is_empty())
             && (!with_errors || !scope.tenant_or_default().is_default())
         {
             // The cause can name the database's address.
             history.error = "the export is failing; the cluster's operator can see why".to_owned();
         }
-        overview.status.dependencies =
-            visible_dependencies(&self.dependencies, &scope, with_errors).await;
+        if is_for_tenant {
+            overview.status.dependencies =
+                visible_dependencies(&self.dependencies, &scope, with_errors).await;
+        }
         Ok(Response::new(overview.status))
     }
 
@@ -169,6 +173,9 @@ impl admin_server::Admin for AdminService {
         match self.querier.find(&scope, PeerQuery::Queue(request.clone())).await? {
             Some((_, PeerQueryResult::Queue(mut queue))) => {
                 queue.agents.retain(|agent| access.has_agent(&agent.name));
+                if !access.has_callers_of(&request.name) {
+                    queue.waiting.clear();
+                }
                 Ok(Response::new(queue))
             }
             _ => Err(not_found_status("queue", &request.name, "queue list")),
@@ -395,12 +402,15 @@ impl admin_server::Admin for AdminService {
         node_api_config::config_scopes::authorize_read(token_scopes, &request.get_ref().kind)?;
         let filter = request.into_inner();
         let directory = self.querier.documents(filter.clone()).await?;
+        // Which team an agent is in can decide, and the reply may not include that team.
+        let store = self.querier.shards.queries().document_store().await.unwrap_or_default();
         let is_visible = |document: &Document| {
             // Hide configuration documents that the cluster generates itself, such as time zone
             // rules.
             config::DocumentKind::of(document).is_some_and(|(kind, _)| kind.is_user_kind())
                 && scope.includes(TenantName::new(&document.tenant))
                 && matches_filter(document, &filter)
+                && store.access_to(reader.units(), document) >= DocumentAccess::Read
         };
         let mut documents: Vec<_> = directory.documents.into_iter().filter(is_visible).collect();
         if !reader.sees_password_digests(directory.rules) {
@@ -412,8 +422,10 @@ impl admin_server::Admin for AdminService {
 
         let lists_agents = filter.name.is_empty() && filter.kind.eq_ignore_ascii_case("agent");
         let deleted_agents = match lists_agents || filter == GetDocumentsRequest::default() {
-            true => self.querier.deleted_agents(scope.tenant().unwrap_or_default()).await,
-            false => Vec::new(),
+            true if reader.units().is_empty() => {
+                self.querier.deleted_agents(scope.tenant().unwrap_or_default()).await
+            }
+            true | false => Vec::new(),
         };
 
         // Printing thousands of agents on this thread would hold up the live data of every tab.
@@ -434,7 +446,12 @@ impl admin_server::Admin for AdminService {
         request: Request<ListSchedulesRequest>,
     ) -> Result<Response<ScheduleList>, Status> {
         let scope = TenantScope::of(&request)?;
-        self.schedules(&scope, request.into_inner()).await.map(Response::new)
+        let access = TenantAccessLevel::of(&request);
+        let name = &request.get_ref().name;
+        access.require(name.is_empty() || access.may_read("Schedule", name), "that schedule")?;
+        let mut list = self.schedules(&scope, request.into_inner()).await?;
+        list.schedules.retain(|schedule| access.may_read("Schedule", &schedule.name));
+        Ok(Response::new(list))
     }
 
     async fn switch_schedule(
@@ -442,7 +459,7 @@ impl admin_server::Admin for AdminService {
         request: Request<SwitchScheduleRequest>,
     ) -> Result<Response<ScheduleInfo>, Status> {
         let (user, scope) = (requester_name(&request, ""), TenantScope::of(&request)?);
-        TenantAccessLevel::of(&request).require_whole_tenant("the tenant's schedules")?;
+        TenantAccessLevel::of(&request).require_owner("Schedule", &request.get_ref().name)?;
         self.close_schedule(&scope, request.into_inner(), user).await.map(Response::new)
     }
 

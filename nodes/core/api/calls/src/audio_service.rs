@@ -18,7 +18,8 @@ use node::{
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 use node_api::{
-    cluster_querier::ClusterQuerier, grpc_errors::not_loaded_status, tenant_scope::TenantScope,
+    access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
+    grpc_errors::not_loaded_status, tenant_scope::TenantScope,
 };
 use proto::v1::{
     AudioFileChunk, FetchAudioRequest, ListPromptsReply, ListPromptsRequest, PromptRow,
@@ -148,6 +149,8 @@ impl sounds_server::Sounds for AudioService {
             .read_local_directory(move |directory| directory.prompt_rows(tenant.as_ref()))
             .await;
         let mut prompts = rows.ok_or_else(not_loaded_status)?;
+        let access = TenantAccessLevel::of(&request);
+        prompts.retain(|row| access.may_read("Prompt", &row.name));
         self.add_recording_lengths(&mut prompts).await;
         Ok(Response::new(ListPromptsReply { prompts }))
     }
@@ -174,25 +177,27 @@ impl AudioService {
     }
 
     /// Returns whether the audio is one of the tenant's live or drafted prompts, or a voicemail.
-    async fn may_fetch(&self, user: &AuthenticatedUser, sound: &str) -> Result<bool, Status> {
+    async fn may_fetch(&self, user: &Arc<AuthenticatedUser>, sound: &str) -> Result<bool, Status> {
         let tenant = user.tenant.as_ref();
         let (own_tenant, hash) = (tenant.into_owned(), sound.to_owned());
+        let access = TenantAccessLevel::of_user(user);
+        let reader = access.clone();
         let is_prompt = move |directory: &Directory| {
-            directory.prompt_rows(own_tenant.as_ref()).iter().any(|row| row.sound == hash)
-                || directory
-                    .flow_drafts()
-                    .of_tenant(own_tenant.as_ref())
-                    .any(|it| it.audio_files.contains(&hash))
+            let prompts = directory.prompt_rows(own_tenant.as_ref());
+            let mut drafts = directory.flow_drafts().of_tenant(own_tenant.as_ref());
+            let has_unit = |unit| reader.units().is_empty() || reader.units().contains(unit);
+            prompts.iter().any(|row| row.sound == hash && reader.may_read("Prompt", &row.name))
+                || drafts.any(|it| it.audio_files.contains(&hash) && has_unit(&it.unit))
         };
         if self.audio_store.shards.queries().read_local_directory(is_prompt).await == Some(true) {
             return Ok(true);
         }
         let action = "fetch audio that is not a prompt";
-        rbac::require_scopes(user.token_scopes(), &[Scope::VoicemailRead], action)?;
+        rbac::require_scopes(user.scopes(), &[Scope::VoicemailRead], action)?;
         let querier = ClusterQuerier { shards: self.audio_store.shards.clone() };
         let voicemails = querier.voicemails(&TenantScope::for_tenant(tenant)).await?;
-        Ok(voicemails
-            .iter()
-            .any(|(_, voicemail)| voicemail.sounds.iter().any(|part| part == sound)))
+        let mut visible =
+            voicemails.iter().filter(|(_, it)| access.has_voicemail(&it.queue, &it.agent));
+        Ok(visible.any(|(_, voicemail)| voicemail.sounds.iter().any(|part| part == sound)))
     }
 }

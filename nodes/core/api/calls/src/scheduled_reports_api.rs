@@ -19,7 +19,7 @@ pub(crate) async fn list(
     querier: &ClusterQuerier,
     request: &Request<ListReportsRequest>,
 ) -> Result<ReportList, Status> {
-    Ok(ReportList { mails: deliveries(querier, &scope_of(request)?).await? })
+    Ok(ReportList { mails: deliveries(querier, request).await? })
 }
 
 /// Queues a report's failed e-mails again, and returns their new delivery status.
@@ -28,7 +28,7 @@ pub(crate) async fn resend(
     request: &Request<ResendReportRequest>,
 ) -> Result<ReportList, Status> {
     let report = &request.get_ref().name;
-    let mut mails = deliveries(querier, &scope_of(request)?).await?;
+    let mut mails = deliveries(querier, request).await?;
     mails.retain(|mail| mail.report == *report);
     let first = mails.first().ok_or_else(|| not_found_status("report", report, "report list"))?;
     let tenant = first.tenant.clone();
@@ -51,21 +51,25 @@ pub(crate) async fn resend(
     Ok(ReportList { mails })
 }
 
-fn scope_of<T>(request: &Request<T>) -> Result<TenantScope, Status> {
-    TenantAccessLevel::of(request).require_whole_tenant("the tenant's scheduled reports")?;
-    TenantScope::of(request)
-}
-
-async fn deliveries(
+/// Returns the deliveries of the reports that the client may see.
+async fn deliveries<T: Sync>(
     querier: &ClusterQuerier,
-    scope: &TenantScope,
+    request: &Request<T>,
 ) -> Result<Vec<ReportMail>, Status> {
+    let scope = TenantScope::of(request)?;
+    let access = TenantAccessLevel::of(request);
+    let is_for_tenant = matches!(access, TenantAccessLevel::All);
+    access.require(!access.units().is_empty(), "the tenant's scheduled reports")?;
+
     let deliveries = querier
         .shards
         .queries()
         .read_local_directory(|directory| directory.report_deliveries().clone())
         .await;
     let deliveries = deliveries.ok_or_else(not_loaded_status)?;
-    let is_in_scope = |mail: &&ReportMail| scope.includes(TenantName::new(&mail.tenant));
+    let is_in_scope = |mail: &&ReportMail| {
+        scope.includes(TenantName::new(&mail.tenant))
+            && (is_for_tenant || access.owns("Report", &mail.report))
+    };
     Ok(deliveries.rows().filter(is_in_scope).cloned().collect())
 }

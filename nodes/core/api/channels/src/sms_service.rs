@@ -61,6 +61,10 @@ impl sms_server::Sms for SmsService {
         request: Request<SendSmsRequest>,
     ) -> Result<Response<SmsMessage>, Status> {
         let tenant = self.tenant(TenantScope::of(&request)?).await?;
+        let template = &request.get_ref().template;
+        if !TenantAccessLevel::of(&request).may_send("SmsTemplate", template) {
+            return Err(not_found_status("SMS template", template, "get sms-templates"));
+        }
         let sent_by = user_name(&request);
         let request = request.into_inner();
         let message = SmsMessage { sent_by, ..compose(&tenant, &request)? };
@@ -145,7 +149,10 @@ impl sms_server::Sms for SmsService {
             text: template.text.clone(),
             placeholders: placeholders(&template.text).unwrap_or_default(),
         };
-        let templates = tenant.templates().map(info).collect();
+        let access = TenantAccessLevel::of(&request);
+        let templates =
+            tenant.templates().filter(|(it, _)| access.may_send("SmsTemplate", &it.name));
+        let templates = templates.map(info).collect();
         Ok(Response::new(SmsTemplateList { templates }))
     }
 

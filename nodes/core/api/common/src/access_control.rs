@@ -1,16 +1,18 @@
 //! Restricts which agents, calls and queues of a tenant a user may access.
 //!
 //! An agent may access their own state, calls and queues. A team supervisor may access those of
-//! their teams. Whether the user may call the gRPC method at all is checked earlier, in `rbac.rs`.
+//! their teams, and a role for business units those of the units' teams and queues. Whether the user
+//! may call the gRPC method at all is checked earlier, in `rbac.rs`.
 
 use std::sync::Arc;
 
 use api_types::Value;
 use auth::AuthenticatedUser;
+use config::DocumentAccess;
 use mtls::AccessRole;
 use proto::v1::{
-    AgentInfo, AgentList, CallDetail, CallExplanation, CallInfo, QueueInfo, VoicemailInfo,
-    command::Kind, record::Kind as RecordKind,
+    AgentInfo, AgentList, CallDetail, CallExplanation, CallInfo, Document, HiddenContacts,
+    QueueInfo, VoicemailInfo, command::Kind, record::Kind as RecordKind,
 };
 use tonic::{Request, Status};
 
@@ -19,7 +21,7 @@ use tonic::{Request, Status};
 pub enum TenantAccessLevel {
     /// The whole tenant. This applies to most user roles and to every client with a certificate.
     All,
-    /// The agents, calls and queues of the teams that this user supervises.
+    /// The agents, calls and queues of the teams that this user supervises, or of their units.
     Teams(Arc<AuthenticatedUser>),
     /// Access is limited to the logged-in agent's own state, calls and queues.
     Own(Arc<AuthenticatedUser>),
@@ -35,9 +37,61 @@ impl TenantAccessLevel {
     pub fn of_user(user: &Arc<AuthenticatedUser>) -> Self {
         match user.role {
             AccessRole::Agent => Self::Own(Arc::clone(user)),
-            _ if !user.supervised_teams().is_empty() => Self::Teams(Arc::clone(user)),
+            _ if user.is_limited() => Self::Teams(Arc::clone(user)),
             _ => Self::All,
         }
+    }
+
+    /// Returns the business units to which the client's role is limited, if any.
+    pub fn units(&self) -> &[String] {
+        if let Self::Teams(user) = self { user.units() } else { &[] }
+    }
+
+    /// Returns whether the client's units let it see a document of its tenant.
+    pub fn may_read(&self, kind: &str, name: &str) -> bool {
+        let Self::Teams(user) = self else { return true };
+        user.access_to_named(kind, name) >= DocumentAccess::Read
+    }
+
+    /// Returns whether the client may send a saved reply or a template. Besides their own unit's, users
+    /// have those of the units whose queues they serve.
+    pub fn may_send(&self, kind: &str, name: &str) -> bool {
+        let (Self::Teams(user) | Self::Own(user)) = self else { return true };
+        user.works_for_unit_of(kind, name)
+    }
+
+    /// Returns whether a document belongs to a unit that the client manages as a whole.
+    pub fn owns(&self, kind: &str, name: &str) -> bool {
+        matches!(self, Self::Teams(user) if !user.whole_units().is_empty()
+            && user.access_to_named(kind, name) == DocumentAccess::Change)
+    }
+
+    /// Requires access to the whole tenant, or to the whole unit of a document.
+    pub fn require_owner(&self, kind: &str, name: &str) -> Result<(), Status> {
+        self.require(self.owns(kind, name), &format!("that {}", config::kind_noun(kind)))
+    }
+
+    /// Requires that the client's units let it manage a user's credentials.
+    pub fn require_account(&self, user: &Document) -> Result<(), Status> {
+        let is_allowed =
+            !matches!(self, Self::Teams(it) if it.access_to(user) < DocumentAccess::Change);
+        self.require(is_allowed, "that user's account")
+    }
+
+    /// Returns whether every call of a queue is the client's, whichever unit's agent handles it.
+    pub fn owns_queue(&self, name: &str) -> bool {
+        matches!(self, Self::Teams(user) if !user.whole_units().is_empty() && user.permanent_queues().contains(name))
+    }
+
+    /// Returns the contacts that serving their customer does not open to the client, if there are any.
+    pub fn hidden_contacts(&self) -> Option<HiddenContacts> {
+        let (Self::Teams(user) | Self::Own(user)) = self else { return None };
+        Some(user.hidden_contacts()).filter(|hidden| *hidden != HiddenContacts::default())
+    }
+
+    /// Returns whether the client may see who waits in a queue, and not only its statistics.
+    pub fn has_callers_of(&self, queue: &str) -> bool {
+        self.has_queue(queue) && !matches!(self, Self::Teams(user) if user.is_borrowed_queue(queue))
     }
 
     /// Returns whether the client may see and change this agent.
@@ -60,7 +114,7 @@ impl TenantAccessLevel {
     /// Returns whether the client may use this queue's voicemails and campaigns, and change it. A
     /// supervisor can lend an agent to almost any queue, so that lets her only watch the queue.
     pub fn controls_queue(&self, name: &str) -> bool {
-        self.has_queue(name) && (matches!(self, Self::Own(_)) || self.may_staff(name, true))
+        self.has_callers_of(name) && (matches!(self, Self::Own(_)) || self.may_staff(name, true))
     }
 
     /// Returns whether the client may read and change the calls of this queue that have no agent.
@@ -76,7 +130,7 @@ impl TenantAccessLevel {
         }
         let teams = user.queue(queue).map_or(&[][..], |queue| queue.staffing_teams.as_slice());
         teams.iter().any(|team| user.supervised_teams().contains(team))
-            || teams.is_empty() && !is_permanent
+            || teams.is_empty() && !is_permanent && !user.is_outside_units(queue)
     }
 
     /// Requires that the client may add their agents to a queue.
@@ -106,7 +160,10 @@ impl TenantAccessLevel {
             self.has_agent(agent)
         });
         is_accessible
-            || !has_handler && matches!(self, Self::All | Self::Teams(_)) && self.has_queue(queue)
+            || self.owns_queue(queue)
+            || !has_handler
+                && matches!(self, Self::All | Self::Teams(_))
+                && self.has_callers_of(queue)
     }
 
     /// Returns whether the client may see an ended call whose last agent was in `team` at the time.
@@ -198,6 +255,9 @@ impl TenantAccessLevel {
     pub fn require_call(&self, call: &CallDetail) -> Result<(), Status> {
         let none = CallInfo::default();
         let info = call.info.as_ref().unwrap_or(&none);
+        if self.owns_queue(&info.queue) {
+            return Ok(());
+        }
         // An ended call has no current agents, so access depends on the agent who handled it last.
         if info.state == "ended" && !info.agent.is_empty() {
             let team = call.record.as_ref().map(|record| record.team.as_str());
@@ -221,6 +281,8 @@ impl TenantAccessLevel {
             _ => None,
         });
         Some(match (&explanation.conversation, events.next_back()) {
+            (Some(open), _) if self.owns_queue(&open.queue) => true,
+            (None, Some(last)) if self.owns_queue(&last.queue) => true,
             (Some(open), _) if open.agent.is_empty() => self.controls_unassigned_calls(&open.queue),
             (Some(open), _) => self.has_agent(&open.agent),
             (None, Some(last)) if last.agent.is_empty() => {
@@ -254,6 +316,9 @@ impl TenantAccessLevel {
         let (user, permitted) = match self {
             _ if is_allowed => return Ok(()),
             Self::All => return Ok(()),
+            Self::Teams(user) if !user.whole_units().is_empty() => {
+                (user, format!("the business unit {}", user.units().join(", ")))
+            }
             Self::Teams(user) => {
                 (user, format!("the teams {}", user.supervised_teams().join(", ")))
             }
@@ -290,6 +355,7 @@ impl TenantAccessLevel {
             (Self::All, _) => true,
             (_, "queue") => self.has_queue(name),
             (_, "agent") => self.has_agent(name),
+            (_, "number") => self.owns("Number", name),
             (Self::Teams(user), "team") => user.supervised_teams().iter().any(|team| team == name),
             _ => false,
         }
@@ -326,6 +392,7 @@ impl TenantAccessLevel {
     /// Removes the calls that the client may not see.
     pub fn filter_calls(&self, calls: &mut Vec<CallInfo>) {
         calls.retain(|call| match call.agent.as_str() {
+            _ if self.owns_queue(&call.queue) => true,
             "" if call.state == "ended" => self.controls_unassigned_calls(&call.queue),
             "" => self.has_call(std::iter::empty(), &call.queue),
             agent if call.state == "ended" => self.has_ended_call(agent, call.team.as_deref()),

@@ -247,7 +247,8 @@ impl IdempotencyLayer {
         let id = record_id(tenant, header(IDEMPOTENCY_KEY), &user.name);
 
         // A response is not returned to a user who has lost the permissions under which it was made.
-        let teams = user.supervised_teams().join(",");
+        let custom_role = if user.is_api_token() { &[] } else { user.scopes() };
+        let teams = [user.supervised_teams(), custom_role].concat().join(",");
         let context = [header(IDEMPOTENCY_KEY), user.role.as_str().as_bytes(), teams.as_bytes()];
         let cipher = ResultCipher::new(header(SESSION_HEADER), &context);
         let has_request_id = request.headers().contains_key(HAS_REQUEST_ID);

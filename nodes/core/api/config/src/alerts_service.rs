@@ -80,7 +80,8 @@ impl alerts_server::Alerts for AlertsService {
         request: Request<GetAlertSettingsRequest>,
     ) -> Result<Response<AlertSettingsReply>, Status> {
         if !request.get_ref().queue.is_empty() {
-            TenantAccessLevel::of(&request).require_queue(&request.get_ref().queue)?;
+            let access = TenantAccessLevel::of(&request);
+            access.require(access.has_callers_of(&request.get_ref().queue), "that queue")?;
         }
         let tenant = self.tenant(TenantScope::of(&request)?).await?;
         let local = |GetAlertSettingsRequest { queue }| async move {

@@ -4,8 +4,12 @@
 use std::sync::Arc;
 
 use cluster_version::Feature;
+use config::ConfigSubmitter;
 use node::{directory::Directory, shard_router::ELECTION_WAIT};
-use node_api::feature_gates::{VersionedFeature, require_feature};
+use node_api::{
+    feature_gates::{VersionedFeature, require_feature},
+    tenant_scope::TenantScope,
+};
 use proto::v1::{ApplyReply, ApplyRequest};
 use tonic::{Request, Response, Status};
 
@@ -23,7 +27,18 @@ impl ConfigManager {
         by: String,
     ) -> Result<Response<ApplyReply>, Status> {
         request.get_mut().by = by;
-        let editor = ConfigEditPermissions::of(&mut request);
+        let mut editor = ConfigEditPermissions::of(&mut request);
+        let tenant = TenantScope::tenant_of(&request)?;
+        let unit = request.get_ref().unit.clone();
+        if !unit.is_empty() {
+            let own = editor.author.units();
+            if !own.is_empty() && !own.contains(&unit) {
+                return Err(Status::permission_denied(
+                    "unit: your role does not cover this business unit",
+                ));
+            }
+            editor.author = ConfigSubmitter::within(tenant.wire_name(), &[unit]);
+        }
         // During a rolling upgrade, the leader may run an earlier release that reports new YAML
         // fields as unknown. Check the files on this node first, to give the user a clearer error.
         // A node that has just joined has an empty directory, whose version means nothing.
@@ -78,7 +93,7 @@ impl ConfigManager {
         editor: ConfigEditPermissions,
     ) -> Result<ApplyReply, Status> {
         let feature = required_feature(&request);
-        let ApplyRequest { files, dry_run, by, note, prune, remove, base } = request;
+        let ApplyRequest { files, dry_run, by, note, prune, remove, base, unit: _ } = request;
         let count = (!dry_run).then(|| usize::try_from(remove).unwrap_or(usize::MAX));
         let author = editor.author.clone();
         let plan = move |current: &CurrentConfig| match prune {
@@ -111,6 +126,9 @@ impl ConfigManager {
 /// Returns the feature in the request that needs a newer cluster version, if any.
 fn required_feature(request: &ApplyRequest) -> Option<VersionedFeature> {
     match (request.prune, request.note.is_empty()) {
+        _ if !request.unit.is_empty() => {
+            Some(VersionedFeature("a business unit", Feature::BusinessUnits))
+        }
         _ if request.base > 0 => Some(VersionedFeature(
             "applying against a specific configuration version",
             Feature::Desk,

@@ -96,6 +96,7 @@ pub struct CurrentConfig {
     version: u64,
     pub(crate) versions: ConfigHistory,
     provisioned: ProvisionedChanges,
+    deleted_tenants: Vec<String>,
 }
 
 /// The plan for a configuration change, or all of its errors.
@@ -115,6 +116,7 @@ impl CurrentConfig {
             version: directory.version(),
             versions: directory.config_history().clone(),
             provisioned: directory.provisioned_changes().clone(),
+            deleted_tenants: directory.deleted_tenants().map(|(row, _)| row.name.clone()).collect(),
         }
     }
 
@@ -155,7 +157,36 @@ impl CurrentConfig {
         plan.warnings.extend(new);
 
         let Some(users) = &self.users else { return Ok(plan) };
-        UserChecks { users, person: editor.person.as_deref(), deleted_users }.check(plan)
+        let is_for_units = !editor.author.units().is_empty();
+        UserChecks { users, person: editor.person.as_deref(), deleted_users, is_for_units }
+            .check(plan)
+    }
+
+    fn retire_names(&self, plan: &mut ConfigChangePlan) {
+        let deleted_earlier = || {
+            let deleted = self.versions.deleted_documents(&self.documents).into_values();
+            deleted.map(|document| &**document).collect()
+        };
+        config::retire_names(&self.documents, deleted_earlier, plan);
+    }
+
+    /// Refuses a plan that creates a tenant with the name of a deleted one, whose data may come back
+    /// with a restored database.
+    fn check_tenant_names(&self, plan: ConfigChangePlan) -> ConfigPlanResult {
+        let reused = plan.upserts.iter().find_map(|it| match &it.kind {
+            Some(document::Kind::TenantItself(tenant)) => {
+                self.deleted_tenants.iter().find(|name| **name == tenant.name)
+            }
+            _ => None,
+        });
+        let Some(name) = reused else { return Ok(plan) };
+        Err(vec![DocumentError {
+            document: format!("Tenant {name}"),
+            field: "name".to_owned(),
+            message: "the name belongs to a deleted tenant, and stays reserved".to_owned(),
+            allowed: "another name".to_owned(),
+            ..DocumentError::default()
+        }])
     }
 
     /// Returns the last version before a time, or 0 if none is stored.
@@ -347,11 +378,13 @@ impl ConfigManager {
                 crate::config_scopes::authorize_change(scopes, &current.documents, plan)?;
             }
             let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
+            let planned = planned.and_then(|it| current.check_tenant_names(it));
             let planned = planned.and_then(|it| current.check_access(&editor, deleted_users, it));
             let complete = |mut plan: ConfigChangePlan| {
                 plan.etag = config::etag_after(&current.documents, &plan);
                 plan.shortened_retention = ShortenedRetention::by_plan(&current.documents, &plan);
                 plan.warnings.extend(emergency_warnings(&current.documents, &plan));
+                current.retire_names(&mut plan);
                 plan
             };
             Ok::<_, Status>((version, planned.map(complete)))

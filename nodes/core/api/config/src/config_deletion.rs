@@ -3,7 +3,7 @@
 
 use api_types::TenantName;
 use cluster_version::Feature;
-use config::{ConfigKey, DocumentKind, DocumentScope};
+use config::{ConfigKey, DocumentAccess, DocumentKind, DocumentScope};
 use node::shard_router::ELECTION_WAIT;
 use node_api::{feature_gates::VersionedFeature, tenant_scope::TenantScope};
 use proto::v1::{ApplyReply, DeleteRequest};
@@ -62,6 +62,19 @@ impl ConfigManager {
         if !editor.author.may_access(tenant.wire_name()) {
             return Err(Status::permission_denied(
                 "you can delete only the configuration documents of your own tenant",
+            ));
+        }
+
+        // For the same reason, and because a refusal could count another unit's waiting callers.
+        let stored = self.querier.shards.queries().document_store().await.unwrap_or_default();
+        let units = editor.author.units();
+        let is_own = |name: &String| {
+            let found = stored.find(kind.name, tenant.wire_name(), name);
+            found.is_some_and(|it| stored.access_to(units, it) == DocumentAccess::Change)
+        };
+        if !units.is_empty() && !names.iter().all(is_own) {
+            return Err(Status::permission_denied(
+                "you can delete only the configuration documents of your own business unit",
             ));
         }
 

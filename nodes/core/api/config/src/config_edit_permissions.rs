@@ -9,7 +9,7 @@ use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore, retention_setting
 use mtls::{AccessRole, GrpcCaller};
 use node::{directory, grpc_metadata::ROLE_HEADER, rbac};
 use proto::v1::{
-    Agent, Centre, Document, DocumentError, ScimAccess, TranscriptionPolicy, UserRole, document,
+    Centre, Document, DocumentError, ScimAccess, TranscriptionPolicy, UserRole, document,
 };
 use tonic::{Request, metadata::MetadataValue};
 
@@ -19,7 +19,7 @@ use tonic::{Request, metadata::MetadataValue};
 pub struct ConfigEditPermissions {
     pub(crate) author: ConfigSubmitter,
     is_operator: bool,
-    /// The scopes of the API token, which `config_scopes` checks.
+    /// The scopes of the API token or custom role, which `config_scopes` checks.
     pub(crate) token_scopes: Vec<String>,
     /// The logged-in user, unless a token or a certificate makes the change.
     pub(crate) person: Option<Arc<AuthenticatedUser>>,
@@ -56,7 +56,13 @@ impl ConfigEditPermissions {
         let is_admin = |person: &Arc<AuthenticatedUser>| person.role == AccessRole::Admin;
         !self.is_operator
             && self.token_scopes.is_empty()
+            && self.author.units().is_empty()
             && self.person.as_ref().is_none_or(is_admin)
+    }
+
+    /// Returns the client as the author of one tenant's documents, even if it has a certificate.
+    pub(crate) fn author_in(&self, tenant: TenantName<&str>) -> ConfigSubmitter {
+        ConfigSubmitter::within(tenant.wire_name(), self.author.units())
     }
 
     /// Returns the permissions of a tenant's SCIM client. The `scim` crate limits what it changes.
@@ -97,7 +103,10 @@ impl ConfigEditPermissions {
             )
         });
         let violations: Vec<DocumentError> = violations.collect();
-        if violations.is_empty() { Ok(plan) } else { Err(violations) }
+        if !violations.is_empty() {
+            return Err(violations);
+        }
+        config::keep_within_units(current, self.author.units(), plan)
     }
 
     fn violation(
@@ -110,7 +119,7 @@ impl ConfigEditPermissions {
         let is_foreign = |document: &Document| {
             !self.author.may_access(&document.tenant) && !new_tenants.contains(&document.tenant)
         };
-        if let ConfigSubmitter::Tenant(own) = &self.author
+        if let Some(own) = self.author.tenant()
             && before.into_iter().chain(after).any(is_foreign)
         {
             let message = "you cannot change the documents of another tenant".to_owned();
@@ -126,7 +135,7 @@ impl ConfigEditPermissions {
 
         let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
-            access.as_ref().is_some_and(|access| directory::is_privileged(access.0))
+            access.as_ref().is_some_and(|access| directory::is_privileged(access.role))
         };
         let is_protected = is_emergency_account || is_privileged(&before) || is_privileged(&after);
         let whom = if is_emergency_account {
@@ -137,11 +146,13 @@ impl ConfigEditPermissions {
         let escalates = is_protected && before != after;
         escalates.then(|| {
             let (field, what) = match before.zip(after) {
-                Some((old, new)) if old.6 != new.6 => ("deactivated", "deactivate or reactivate"),
-                Some((old, new)) if old.0 == new.0 && old.5 != new.5 => {
+                Some((old, new)) if old.deactivated != new.deactivated => {
+                    ("deactivated", "deactivate or reactivate")
+                }
+                Some((old, new)) if old.role == new.role && old.email != new.email => {
                     ("email", "change the e-mail address of")
                 }
-                Some((old, new)) if old.0 == new.0 && old.7 != new.7 => {
+                Some((old, new)) if old.role == new.role && old.login_name != new.login_name => {
                     ("login_name", "change the login name of")
                 }
                 _ => ("role", "change the role or password of"),
@@ -156,19 +167,38 @@ impl ConfigEditPermissions {
 pub fn submitter_of<T>(request: &Request<T>) -> ConfigSubmitter {
     let user = request.extensions().get::<Arc<AuthenticatedUser>>();
     user.map_or(ConfigSubmitter::Cluster, |user| {
-        ConfigSubmitter::Tenant(user.tenant.wire_name().to_owned())
+        ConfigSubmitter::within(user.tenant.wire_name(), user.units())
     })
 }
 
-/// The fields that grant a user access: role, supervised teams, password digests, SSO name, the e-mail
-/// address for password resets, whether the user is deactivated, and the login name.
-type UserAccessFields<'a> =
-    (UserRole, &'a [String], &'a [u8], &'a [u8], &'a str, &'a str, bool, &'a str);
+/// The fields that decide who can log in as a user, and with which rights.
+#[derive(PartialEq)]
+struct UserAccessFields<'a> {
+    role: UserRole,
+    custom_role: &'a str,
+    units: &'a [String],
+    leads: &'a [String],
+    password_digests: [&'a [u8]; 2],
+    sso_name: &'a str,
+    login_name: &'a str,
+    /// The address for password resets.
+    email: &'a str,
+    deactivated: bool,
+}
 
 fn access_fields(document: &Document) -> Option<UserAccessFields<'_>> {
     let Some(document::Kind::Agent(agent)) = &document.kind else { return None };
-    let Agent { leads, ha1_md5, ha1_sha256, sso_name, email, deactivated, login_name, .. } = agent;
-    Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name, email, *deactivated, login_name))
+    Some(UserAccessFields {
+        role: agent.role(),
+        custom_role: &agent.custom_role,
+        units: config::granted_units(document),
+        leads: &agent.leads,
+        password_digests: [&agent.ha1_md5, &agent.ha1_sha256],
+        sso_name: &agent.sso_name,
+        login_name: &agent.login_name,
+        email: &agent.email,
+        deactivated: agent.deactivated,
+    })
 }
 
 /// Returns the field that a change touches, if it decides what an identity provider controls.
@@ -213,8 +243,15 @@ fn changed_admin_setting(
         matches!(document.and_then(|it| it.kind.as_ref()), Some(document::Kind::Webhook(it)) if it.events.iter().any(is_audit))
     };
 
+    let is_role =
+        matches!(before.or(after).and_then(|it| it.kind.as_ref()), Some(document::Kind::Role(_)));
+    let changes_unit = before.zip(after).is_some_and(|(old, new)| {
+        old.unit != new.unit && !matches!(new.kind, Some(document::Kind::Agent(_)))
+    });
     let numbers = "which numbers stay in transcripts";
     let settings = [
+        ("kind", is_role, "a custom role, because it grants permissions"),
+        ("unit", changes_unit, "the unit of a document, because its history moves with it"),
         ("sso", old.log_in != new.log_in, "SSO settings, because they control who can log in"),
         (
             "login_policy",
@@ -277,7 +314,7 @@ fn changed_admin_setting(
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::{Centre, Queue, Tenant};
+    use proto::v1::{Agent, Centre, Queue, Tenant};
 
     use super::*;
 

@@ -39,9 +39,10 @@ impl ConfigManager {
         request: Request<ListVersionsRequest>,
     ) -> Result<Response<VersionList>, Status> {
         let tenant = selected_tenant(&request)?;
+        let units = submitter_of(&request).units().to_vec();
         let local = |request| async move {
             let permit = self.validation.acquire().await?;
-            let filter = self.version_filter(tenant, request).await?;
+            let filter = VersionFilter { units, ..self.version_filter(tenant, request).await? };
             let read = |directory: &Directory| {
                 let history = directory.config_history().clone();
                 (directory.cluster_version(), history, Arc::clone(directory.document_store()))
@@ -63,8 +64,10 @@ impl ConfigManager {
         request: Request<GetVersionChangesRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
         let tenant = selected_tenant(&request)?;
+        let units = submitter_of(&request).units().to_vec();
         let local = |GetVersionChangesRequest { from, to }| async move {
             let filter = self.version_filter(tenant, ListVersionsRequest::default()).await?;
+            let filter = VersionFilter { units, ..filter };
             let options = ConfigChangeOptions {
                 dry_run: true,
                 feature: Some(HISTORY_FEATURE),
@@ -79,7 +82,9 @@ impl ConfigManager {
                     stores = current.versions.changed_between(from, to, &current.documents);
                 }
                 let [before, after] = stores;
-                let changes = config::compare_visible(&before, &after, |it| filter.is_visible(it));
+                let changes = config::compare_visible(&before, &after, |it| {
+                    filter.is_visible(&current.documents, it)
+                });
                 Ok(ConfigChangePlan { changes, ..ConfigChangePlan::default() })
             };
             self.change_as_leader(options, compare).await.map(Response::new)
@@ -141,7 +146,7 @@ impl ConfigManager {
                 return Err(not_found_status("tenant", name.display_name(), "tenant list"));
             }
             let since_ms = name.map_or(0, |name| directory.tenant_created_at_ms(name));
-            Ok(VersionFilter { tenant, since_ms, request })
+            Ok(VersionFilter { tenant, units: Vec::new(), since_ms, request })
         };
         let filter = self.querier.shards.queries().read_directory_as_leader(read).await;
         filter.map_err(|_| election_status())?

@@ -4,7 +4,7 @@
 //! against an earlier configuration version.
 
 use api_types::TenantName;
-use config::{ConfigKey, DocumentStore};
+use config::{ConfigKey, DocumentAccess, DocumentStore};
 use node_api::grpc_errors::{not_found_status, with_error_code};
 use proto::{rest_metadata::PRECONDITION_FAILED, v1::Document};
 use tonic::Status;
@@ -15,6 +15,8 @@ pub struct ConfigPrecondition {
     pub(crate) key: ConfigKey,
     /// The client's tenant.
     pub(crate) tenant: TenantName,
+    /// The business units to which the client is limited, if any.
+    pub(crate) units: Vec<String>,
     pub(crate) must_exist: bool,
     pub(crate) if_match: Vec<String>,
     pub(crate) if_none_match: Vec<String>,
@@ -22,12 +24,13 @@ pub struct ConfigPrecondition {
 
 impl ConfigPrecondition {
     /// Returns the document. Some names are unique in the whole cluster, and the document of another
-    /// tenant counts as missing.
+    /// tenant or unit counts as missing.
     pub(crate) fn find<'a>(&self, documents: &'a DocumentStore) -> Option<&'a Document> {
         documents
             .get(&self.key)
             .map(|it| &**it)
             .filter(|document| document.tenant == self.tenant.wire_name())
+            .filter(|document| documents.access_to(&self.units, document) >= DocumentAccess::Read)
     }
 
     pub(crate) fn check(&self, documents: &DocumentStore) -> Result<(), Status> {

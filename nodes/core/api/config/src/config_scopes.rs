@@ -1,4 +1,4 @@
-//! Checks the scopes of an API token against the documents that it reads or changes (ADR 0131).
+//! Checks the scopes of an API token or a custom role against the documents that it reads or changes (ADR 0131).
 //!
 //! A document can give access to other data: a password opens a login, and a webhook or an e-mail
 //! address receives events. Such a change also needs the scopes that read that data.
@@ -7,14 +7,16 @@ use api_types::{
     rpc_policies::{METHODS, Role},
     token_scopes::{self, Scope, ScopeAccess},
 };
-use config::{ConfigChangePlan, DocumentStore, retention_settings};
+use config::{ConfigChangePlan, DocumentStore, is_above_agent, retention_settings};
 use node::rbac::{require_no_scopes, require_scopes};
-use proto::v1::{Agent, Centre, Document, UserRole, document::Kind};
+use proto::v1::{Agent, Centre, Document, document::Kind};
 use tonic::Status;
 
 /// Requires a scope that reads the documents of a kind. An empty kind means all documents.
 pub fn authorize_read(scopes: &[String], kind: &str) -> Result<(), Status> {
-    if Scope::ConfigRead.is_granted(scopes) {
+    // Users' documents name units.
+    let is_for_users = kind.eq_ignore_ascii_case("unit") && Scope::UsersRead.is_granted(scopes);
+    if is_for_users || Scope::ConfigRead.is_granted(scopes) {
         return Ok(());
     }
     let (_, read) = scopes_of_kind(kind);
@@ -46,7 +48,7 @@ pub(crate) fn authorize_change(
 /// Returns the scopes that change and read the documents of a kind.
 fn scopes_of_kind(kind: &str) -> (Scope, Scope) {
     match kind.to_ascii_lowercase().as_str() {
-        "agent" | "team" | "group" => (Scope::Users, Scope::UsersRead),
+        "agent" | "team" | "group" | "role" | "routingprofile" => (Scope::Users, Scope::UsersRead),
         "webhook" => (Scope::Webhooks, Scope::WebhooksRead),
         _ => (Scope::Config, Scope::ConfigRead),
     }
@@ -65,6 +67,12 @@ fn authorize_fields(
             let scope = if is_history { Scope::Erasure } else { Scope::Recordings };
             require_scopes(scopes, &[scope], &format!("change {} of {name}", new.0))?;
         }
+    }
+
+    if before.map_or(&[][..], config::granted_units) != after.map_or(&[][..], config::granted_units)
+        && after.is_some()
+    {
+        require_no_scopes(scopes, &format!("change the units of {name}"))?;
     }
 
     let before = before.and_then(|document| document.kind.as_ref());
@@ -92,6 +100,9 @@ fn authorize_fields(
         Some(Kind::Group(group)) if is_above_agent(group.role()) => {
             require_no_scopes(scopes, &format!("change {name}, which grants a role"))
         }
+        Some(Kind::Role(_)) => {
+            require_no_scopes(scopes, &format!("change {name}, which grants permissions"))
+        }
         Some(Kind::Report(_)) => require_scopes(scopes, &[Scope::HistoryRead], &action),
         Some(Kind::SmsProvider(_)) => require_scopes(scopes, &[Scope::Sms], &action),
         Some(Kind::Inbox(inbox)) if !inbox.provider.is_empty() => {
@@ -111,7 +122,9 @@ fn authorize_user(scopes: &[String], name: &str, old: &Agent, new: &Agent) -> Re
     let credential = pairs.find(|(old, new)| old != new && !new.1.is_empty()).map(|(_, new)| new.0);
 
     if is_above_agent(new.role()) {
-        let field = if (old.role, &old.leads) == (new.role, &new.leads) {
+        let field = if (old.role, &old.leads, &old.custom_role)
+            == (new.role, &new.leads, &new.custom_role)
+        {
             credential
         } else {
             Some("role or leads")
@@ -123,10 +136,6 @@ fn authorize_user(scopes: &[String], name: &str, old: &Agent, new: &Agent) -> Re
     credential.map_or(Ok(()), |field| {
         require_scopes(scopes, &scopes_of_agents(), &format!("set {field} of {name}"))
     })
-}
-
-const fn is_above_agent(role: UserRole) -> bool {
-    !matches!(role, UserRole::Unspecified | UserRole::Agent)
 }
 
 /// Returns the fields through which somebody can log in or call as the user, with their values.

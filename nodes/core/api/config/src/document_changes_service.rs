@@ -76,6 +76,7 @@ impl DocumentChangesService {
         let target = ConfigPrecondition {
             key: ConfigKey::new(document_kind, tenant.wire_name(), name.clone()),
             tenant: tenant.clone(),
+            units: editor.author.units().to_vec(),
             must_exist: !matches!(change, Some(Change::Replace(_))),
             if_match,
             if_none_match,
@@ -133,7 +134,7 @@ fn plan_replacement(
     text: String,
 ) -> ConfigPlanResult {
     // As a user of the tenant, even a client with a certificate keeps the stored password.
-    let author = ConfigSubmitter::Tenant(target.tenant.wire_name().to_owned());
+    let author = ConfigSubmitter::within(target.tenant.wire_name(), &target.units);
     let files = [SourceFile { name: "body".to_owned(), text }];
     let plan = config::check_as(&author, &current.documents, current.cluster_version, &files)?;
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::TenantName;
 use cluster_version::Feature;
-use config::DocumentStore;
+use config::{ConfigSubmitter, DocumentAccess, DocumentStore};
 use node::{
     directory::{DRAFT_CHANGED, Directory},
     grpc_metadata::forwarded_not_leader_status,
@@ -29,7 +29,7 @@ use tonic::{Code, Request, Response, Status};
 
 use crate::{
     config_change::{ConfigChangeOptions, CurrentConfig, with_audit_outcome},
-    config_edit_permissions::ConfigEditPermissions,
+    config_edit_permissions::{ConfigEditPermissions, submitter_of},
     config_manager::ConfigManager,
     prompt_audio_quota::BUDGET_MS,
 };
@@ -44,9 +44,10 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         request: Request<ListFlowDraftsRequest>,
     ) -> Result<Response<FlowDraftList>, Status> {
         let scope = TenantScope::of(&request)?;
+        let units = submitter_of(&request).units().to_vec();
         self.require_drafts().await?;
         let local = |_| async {
-            self.read(move |directory| list(directory, &scope)).await?.map(Response::new)
+            self.read(move |directory| list(directory, &scope, &units)).await?.map(Response::new)
         };
         let remote = |channel, request| async move {
             FlowDraftsClient::new(channel).list_flow_drafts(request).await
@@ -60,7 +61,8 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
     ) -> Result<Response<FlowDraftDetail>, Status> {
         let tenant = TenantScope::tenant_of(&request)?;
         self.require_drafts().await?;
-        let local = |request| self.get_as_leader(tenant, request);
+        let author = author_of(&request, &tenant);
+        let local = |request| self.get_as_leader(author, request);
         let remote = |channel, request| async move {
             FlowDraftsClient::new(channel).get_flow_draft(request).await
         };
@@ -73,6 +75,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
     ) -> Result<Response<FlowDraftInfo>, Status> {
         let tenant = TenantScope::tenant_of(&request)?;
         let saved_by = sanitise(&requester_name(&request, &request.get_ref().by));
+        let author = author_of(&request, &tenant);
         let SaveFlowDraftRequest { flow, documents, etag, .. } = request.into_inner();
         self.require_drafts().await?;
 
@@ -82,6 +85,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         let random = getrandom::u64()
             .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
         let draft = FlowDraft {
+            unit: self.unit_of_new_version(&author, &flow, summary.unit).await?,
             tenant: tenant.wire_name().to_owned(),
             flow,
             title: summary.title,
@@ -124,8 +128,9 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
     ) -> Result<Response<DiscardFlowDraftReply>, Status> {
         let tenant = TenantScope::tenant_of(&request)?;
         self.require_drafts().await?;
+        let author = author_of(&request, &tenant);
         let local = |request: DiscardFlowDraftRequest| async move {
-            let draft = self.find(tenant, request.flow, &request.etag).await?;
+            let draft = self.find(author, request.flow, &request.etag).await?;
             self.remove(&draft).await.map(|()| Response::new(DiscardFlowDraftReply {}))
         };
         let remote = |channel, request| async move {
@@ -156,13 +161,14 @@ impl FlowDraftsService {
     /// Returns a flow's draft, which must have this `etag` unless that is empty.
     async fn find(
         &self,
-        tenant: TenantName,
+        author: ConfigSubmitter,
         flow: String,
         etag: &str,
     ) -> Result<Arc<FlowDraft>, Status> {
         let missing = not_found_status("draft of the IVR flow", &flow, "flow draft list");
         let read = move |directory: &Directory| {
-            directory.flow_drafts().get(tenant.as_ref(), &flow).cloned()
+            let draft = directory.flow_drafts().get(TenantName::new(author.tenant()?), &flow)?;
+            is_within(author.units(), draft, directory.document_store()).then(|| Arc::clone(draft))
         };
         match self.read(read).await? {
             Some(draft) if etag.is_empty() || draft.etag == etag => Ok(draft),
@@ -173,10 +179,10 @@ impl FlowDraftsService {
 
     async fn get_as_leader(
         &self,
-        tenant: TenantName,
+        author: ConfigSubmitter,
         request: GetFlowDraftRequest,
     ) -> Result<Response<FlowDraftDetail>, Status> {
-        let draft = self.find(tenant, request.flow, "").await?;
+        let draft = self.find(author, request.flow, "").await?;
         let live = self.read(|directory| Arc::clone(directory.document_store())).await?;
         let documents = draft.documents.clone();
         Ok(Response::new(FlowDraftDetail { info: Some(info(&draft, &live)), documents }))
@@ -189,11 +195,12 @@ impl FlowDraftsService {
         request: PublishFlowDraftRequest,
     ) -> Result<Response<ApplyReply>, Status> {
         let PublishFlowDraftRequest { flow, etag, dry_run, note, by } = request;
-        let draft = self.find(tenant, flow, &etag).await?;
+        let author = editor.author_in(tenant.as_ref());
+        let draft = self.find(author.clone(), flow, &etag).await?;
         let planned = Arc::clone(&draft);
         let plan = move |current: &CurrentConfig| {
             let version = current.cluster_version;
-            config::plan_draft(&current.documents, version, &planned.tenant, &planned.documents)
+            config::plan_draft(&current.documents, version, &author, &planned.documents)
         };
         let options =
             ConfigChangeOptions { dry_run, by, editor, note, ..ConfigChangeOptions::default() };
@@ -217,6 +224,41 @@ impl FlowDraftsService {
             tracing::warn!(error = status.message(), "cannot remove a published IVR flow draft");
         }
         Ok(Response::new(reply))
+    }
+
+    /// Returns the unit to store with a draft that is being saved. `named` is the one in its flow.
+    async fn unit_of_new_version(
+        &self,
+        author: &ConfigSubmitter,
+        flow: &str,
+        named: String,
+    ) -> Result<String, Status> {
+        let units = author.units().to_vec();
+        let flow = flow.to_owned();
+        let Some(first) = units.first().cloned() else { return Ok(String::new()) };
+        let tenant = TenantName::new(author.tenant().unwrap_or_default()).into_owned();
+        let unit = if named.is_empty() { first } else { named };
+
+        let check = move |directory: &Directory| {
+            let new = FlowDraft {
+                tenant: tenant.wire_name().to_owned(),
+                flow,
+                unit,
+                ..FlowDraft::default()
+            };
+            let saved = directory.flow_drafts().get(tenant.as_ref(), &new.flow).map(|it| &**it);
+            let is_own = saved
+                .into_iter()
+                .chain([&new])
+                .all(|it| is_within(&units, it, directory.document_store()));
+            is_own.then_some(new.unit)
+        };
+        let unit = self.shards().queries().read_local_directory(check).await.flatten();
+        unit.ok_or_else(|| {
+            Status::permission_denied(
+                "the IVR flow does not belong to your business unit; choose another name",
+            )
+        })
     }
 
     /// Removes a draft, unless it has been saved again since it was read.
@@ -260,10 +302,27 @@ impl FlowDraftsService {
     }
 }
 
-fn list(directory: &Directory, scope: &TenantScope) -> Result<FlowDraftList, Status> {
+fn author_of<T>(request: &Request<T>, tenant: &TenantName) -> ConfigSubmitter {
+    ConfigSubmitter::within(tenant.wire_name(), submitter_of(request).units())
+}
+
+/// Returns whether a client of these units may use a draft. The live flow decides, if there is one.
+fn is_within(units: &[String], draft: &FlowDraft, live: &DocumentStore) -> bool {
+    match live.find("Flow", &draft.tenant, &draft.flow) {
+        Some(flow) => live.access_to(units, flow) == DocumentAccess::Change,
+        None => units.is_empty() || units.contains(&draft.unit),
+    }
+}
+
+fn list(
+    directory: &Directory,
+    scope: &TenantScope,
+    units: &[String],
+) -> Result<FlowDraftList, Status> {
     let mut drafts = Vec::new();
     for row in scope.filter(directory.tenants().cloned().collect())? {
         let own = directory.flow_drafts().of_tenant(row.tenant_name());
+        let own = own.filter(|draft| is_within(units, draft, directory.document_store()));
         drafts.extend(own.map(|draft| info(draft, directory.document_store())));
     }
     Ok(FlowDraftList { drafts })

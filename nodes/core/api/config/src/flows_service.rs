@@ -29,6 +29,7 @@ use simulator::what_if_analysis::{
 };
 use tonic::{Request, Response, Status};
 
+use crate::config_edit_permissions::submitter_of;
 use crate::config_validation_limiter::ConfigValidationLimiter;
 
 /// Maximum number of inputs in one simulated call.
@@ -99,6 +100,7 @@ impl flows_server::Flows for FlowsService {
     ) -> Result<Response<TestFlowReply>, Status> {
         let scope = TenantScope::of(&request)?;
         let tenant = scope.tenant_or_default();
+        let units = submitter_of(&request).units().to_vec();
         let request = request.into_inner();
         check_limits(&request)?;
         let read = |directory: &Directory| {
@@ -117,10 +119,9 @@ impl flows_server::Flows for FlowsService {
         let mut matches = Matches::new();
         loop {
             let stored = Arc::clone(&stored);
-            let owner = tenant.into_owned();
+            let author = ConfigSubmitter::within(tenant.wire_name(), &units);
             let (request, known) = (request.clone(), matches.clone());
-            let simulation =
-                move || simulate(&stored, cluster_version, owner.as_ref(), request, known);
+            let simulation = move || simulate(&stored, cluster_version, &author, request, known);
             let (reply, pending) = self.run_limited(simulation).await??;
             if pending.is_empty() || !uses_meaning {
                 return Ok(Response::new(reply));
@@ -232,19 +233,19 @@ fn check_sentences(request: &MatchSentencesRequest) -> Result<(), String> {
 }
 
 /// Applies the request's files to a copy of the configuration, and runs the test call in a
-/// temporary state machine that has only the documents of `tenant`. Also returns the sentences whose
+/// temporary state machine that has only the documents of the tenant. Also returns the sentences whose
 /// meaning is missing from `matches`.
 fn simulate(
     stored: &DocumentStore,
     cluster_version: u32,
-    tenant: TenantName<&str>,
+    author: &ConfigSubmitter,
     request: TestFlowRequest,
     matches: Matches,
 ) -> Result<(TestFlowReply, Vec<MatchSentencesRequest>), Status> {
     let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from } = request;
-    let tenant = tenant.wire_name();
-    let author = ConfigSubmitter::Tenant(tenant.to_owned());
-    let plan = match config::check_as(&author, stored, cluster_version, &files) {
+    let tenant = author.tenant().unwrap_or_default();
+    let plan = config::check_as(author, stored, cluster_version, &files);
+    let plan = match plan.and_then(|plan| config::keep_within_units(stored, author.units(), plan)) {
         Ok(plan) => plan,
         Err(errors) => {
             return Ok((TestFlowReply { errors, ..TestFlowReply::default() }, Vec::new()));
@@ -257,7 +258,11 @@ fn simulate(
     }
     let documents = config::effective_documents(&store, tenant);
     let mut documents: Vec<_> = documents.into_iter().filter_map(|it| it.kind).collect();
+    let is_visible = store
+        .find("Flow", tenant, &flow)
+        .is_some_and(|it| store.access_to(author.units(), it) >= config::DocumentAccess::Read);
     let number = add_test_number(&mut documents, &flow)
+        .filter(|_| is_visible)
         .ok_or_else(|| Status::not_found("there is no IVR flow with this name"))?;
 
     let now_ms = now_us() / 1_000;
@@ -352,8 +357,14 @@ mod tests {
         let plan = config::check(&DocumentStore::default(), acd::LATEST_VERSION, &file(STORED));
         let stored = plan.expect("the configuration is valid").upserts.into_iter().collect();
         check_limits(&request)?;
-        simulate(&stored, acd::LATEST_VERSION, TenantName::new(tenant), request, Matches::new())
-            .map(|(reply, _)| reply)
+        simulate(
+            &stored,
+            acd::LATEST_VERSION,
+            &ConfigSubmitter::Tenant(tenant.to_owned()),
+            request,
+            Matches::new(),
+        )
+        .map(|(reply, _)| reply)
     }
 
     /// Returns the last event of a test call in the tenant `main`, or the input that it waits for.

@@ -20,7 +20,7 @@ impl ConfigManager {
         author: &ConfigSubmitter,
         plan: &ConfigChangePlan,
     ) -> Result<Vec<DocumentError>, Status> {
-        let ConfigSubmitter::Tenant(tenant) = author else { return Ok(Vec::new()) };
+        let Some(tenant) = author.tenant() else { return Ok(Vec::new()) };
         let mut recordings = Vec::new();
         for document in &plan.upserts {
             if let Some(Kind::Prompt(prompt)) = &document.kind {

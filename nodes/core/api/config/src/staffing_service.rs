@@ -145,8 +145,13 @@ impl Staffing for StaffingService {
             let own = documents
                 .of_kind_named(kind)
                 .filter(|document| document.tenant == tenant.wire_name());
-            own.filter_map(|it| Some((DocumentKind::of(it)?.1.to_owned(), it.title.clone())))
-                .collect()
+            let named =
+                own.filter_map(|it| Some((DocumentKind::of(it)?.1.to_owned(), it.title.clone())));
+            let is_listed = |name: &str| {
+                access.may_read(kind, name)
+                    || kind == "Queue" && (access.has_queue(name) || access.may_staff(name, false))
+            };
+            named.filter(|(name, _)| is_listed(name)).collect()
         };
         let queue = |(name, title): (String, String)| StaffingQueue {
             required_skills: config::required_skills(&documents, tenant.wire_name(), &name),

@@ -29,6 +29,8 @@ pub(crate) struct UserChecks<'a> {
     /// The person who makes the change, unless a token or a certificate does.
     pub(crate) person: Option<&'a AuthenticatedUser>,
     pub(crate) deleted_users: DeletedUsers,
+    /// True if the author is limited to business units. A deleted user may have been in any unit.
+    pub(crate) is_for_units: bool,
 }
 
 impl UserChecks<'_> {
@@ -80,7 +82,8 @@ impl UserChecks<'_> {
 
         let difference = differing_field(former, user);
         let has_policy = self.users.documents.login_policy_of(&user.tenant).is_some();
-        let is_doubtful = difference.is_some() || self.person.is_some() || has_policy;
+        let is_doubtful =
+            difference.is_some() || self.person.is_some() || has_policy || self.is_for_units;
         if is_doubtful && self.deleted_users == DeletedUsers::Unknown {
             let detail =
                 difference.map(|field| format!(", who had another {field}")).unwrap_or_default();

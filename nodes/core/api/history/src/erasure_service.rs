@@ -313,6 +313,7 @@ impl ErasureService {
             at_ms: subject.state.at_ms,
             calls,
             audio_files: audio_files.into_iter().collect(),
+            is_whole_tenant: false,
         };
         Ok((tombstone, is_truncated))
     }

@@ -230,6 +230,21 @@ impl HistoryService {
         Ok(planner)
     }
 
+    /// Returns the planner for the history of a customer whom the user serves.
+    pub async fn customer_planner(
+        &self,
+        scope: TenantScope,
+        access: TenantAccessLevel,
+    ) -> Result<QueryPlanner, Status> {
+        let hidden = access.hidden_contacts();
+        let mut planner = self.contact_planner(scope, access).await?;
+        planner.visibility = planner
+            .visibility
+            .zip(hidden)
+            .map(|(own, hidden)| HistoryVisibility { all_except: Some(hidden), ..own });
+        Ok(planner)
+    }
+
     /// Forwards a valid request to a worker.
     pub async fn run<T: WorkerTask>(&self, plan: Plan<T>) -> Result<T::Output, Status> {
         let task = plan.map_err(Status::invalid_argument)?;
@@ -249,7 +264,11 @@ pub async fn visibility(
     let follows_call = version.is_none_or(|version| Feature::CallTeamAccess.is_enabled(version));
     let is_supervisor = matches!(access, TenantAccessLevel::Teams(_));
     let queues = if is_supervisor { user.permanent_queues() } else { user.queues() };
+    let unit_queues = queues.iter().filter(|queue| access.owns_queue(queue));
     Some(HistoryVisibility {
+        unit_queues: unit_queues.cloned().collect(),
+        unit_numbers: user.unit_numbers(),
+        all_except: None,
         agents: user.supervised_agents().chain([&*user.name]).map(str::to_owned).collect(),
         queues: queues.iter().cloned().collect(),
         teams: user.supervised_teams().to_vec(),

@@ -52,8 +52,12 @@ impl quality_server::Quality for QualityService {
         &self,
         request: Request<ListEvaluationFormsRequest>,
     ) -> RpcResult<EvaluationFormList> {
-        let planner = self.planner(Requester::of(&request, "")?).await?;
-        Ok(Response::new(planner.forms()))
+        let mut list = self.planner(Requester::of(&request, "")?).await?.forms();
+        let access = TenantAccessLevel::of(&request);
+        list.forms.retain(|it| {
+            it.form.as_ref().is_some_and(|form| access.may_read("EvaluationForm", &form.name))
+        });
+        Ok(Response::new(list))
     }
 
     async fn list_evaluations(
@@ -84,7 +88,13 @@ impl quality_server::Quality for QualityService {
         &self,
         request: Request<StartEvaluationRequest>,
     ) -> RpcResult<Evaluation> {
-        let planner = self.planner(Requester::of(&request, &request.get_ref().by)?).await?;
+        let requester = Requester::of(&request, &request.get_ref().by)?;
+        let access = &requester.access;
+        access.require(
+            access.may_read("EvaluationForm", &request.get_ref().form),
+            "that evaluation form",
+        )?;
+        let planner = self.planner(requester).await?;
         let start = planner.start(request.into_inner()).map_err(Status::invalid_argument)?;
         self.run(&planner, quality::Start(start)).await.map(Response::new)
     }

@@ -32,7 +32,9 @@ use std::{
 };
 
 use api_types::TenantName;
+use api_types::token_scopes::Scope;
 use auth::{AuthenticatedUser, Authenticator};
+use config::DocumentAccess;
 use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
 use node::{
     NodeContext, monotonic_clock::now_ms, rbac::requester_name, secret_encryption::SecretEncryption,
@@ -155,6 +157,8 @@ impl DeskService {
             role,
             team: user.team().to_owned(),
             supervised_teams: user.supervised_teams().to_vec(),
+            role_units: user.units().to_vec(),
+            scopes: user.scopes().to_vec(),
             until_ms,
             phone: self.authenticator.phone_credentials(user, until_ms)?,
             breaks: centre.map(|centre| centre.breaks.clone()).unwrap_or_default(),
@@ -317,7 +321,8 @@ fn authorize_end_sessions<T>(
         user.role_of(name).ok_or_else(|| not_found_status("agent", name, "agent list"))?;
     let is_allowed = match user.role {
         _ if user.name == name => true,
-        AccessRole::Admin => true,
+        _ if !Scope::Users.is_granted(user.scopes()) => false,
+        AccessRole::Admin => user.access_to_named("Agent", name) == DocumentAccess::Change,
         AccessRole::Supervisor => {
             target_role == AccessRole::Agent && TenantAccessLevel::of(request).has_agent(name)
         }

@@ -86,7 +86,9 @@ impl preferences_server::Preferences for PreferencesService {
         }
         if owner.is_empty() || owner == user.name {
             self.commit(&user, &user.name, Change::DeleteReport(name)).await?;
-        } else if user.role == AccessRole::Admin {
+        } else if user.role == AccessRole::Admin
+            && user.access_to_named("Agent", &owner) == config::DocumentAccess::Change
+        {
             self.commit(&user, &owner, Change::DeleteSharedReport(name)).await?;
         } else {
             return Err(Status::permission_denied(

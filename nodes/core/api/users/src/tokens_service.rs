@@ -1,7 +1,7 @@
 //! The `Tokens` gRPC service, which creates, lists and revokes API tokens. A token's value exists
 //! only in the response that creates it.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use api_types::{
     TenantName,
@@ -9,6 +9,7 @@ use api_types::{
 };
 use auth::{Authenticator, api_token_role, generate_api_token, is_api_token_name};
 use cluster_version::Feature;
+use config::DocumentStore;
 use config::limits::NAME_ALLOWED;
 use futures::future::join_all;
 use mtls::{API_TOKEN_PREFIX, AccessRole, GrpcCaller};
@@ -21,16 +22,20 @@ use node::{
     shard_router::{ELECTION_WAIT, ShardRouter},
 };
 use node_api::{
+    access_control::TenantAccessLevel,
     audit_records::sanitise,
+    cluster_querier::ClusterQuerier,
     feature_gates::{VersionedFeature, require_cluster_feature},
+    grpc_errors::not_loaded_status,
     grpc_errors::{not_found_status, rejection_status},
     request_times::RequestTimes,
     tenant_scope::TenantScope,
 };
 use proto::v1::{
     ApiToken, AwaitTokenReply, AwaitTokenRequest, CreateTokenRequest, CreatedToken,
-    ListTokensRequest, Rejection, RejectionCode, RevokeApiToken, RevokeTokenRequest, RevokedToken,
-    TokenInfo, TokenList, directory_entry::Kind, tokens_client::TokensClient, tokens_server,
+    GetDocumentsRequest, ListTokensRequest, Rejection, RejectionCode, RevokeApiToken,
+    RevokeTokenRequest, RevokedToken, TokenInfo, TokenList, directory_entry::Kind,
+    tokens_client::TokensClient, tokens_server,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
@@ -75,6 +80,7 @@ impl tokens_server::Tokens for TokensService {
         }
         let (value, sha256) = generate_api_token()?;
         let token = ApiToken {
+            units: self.units_of_new_token(&request, tenant.as_ref()).await?,
             tenant: tenant.wire_name().to_owned(),
             sha256,
             created_by: sanitise(&requester_name(&request, &request.get_ref().by)),
@@ -106,8 +112,9 @@ impl tokens_server::Tokens for TokensService {
         request: Request<ListTokensRequest>,
     ) -> Result<Response<TokenList>, Status> {
         let scope = TenantScope::of(&request)?;
+        let access = TenantAccessLevel::of(&request);
         let local = |_| async {
-            let read = move |directory: &Directory| list_tokens(directory, &scope);
+            let read = move |directory: &Directory| list_tokens(directory, &scope, access.units());
             let listed = self.shards.queries().read_directory_as_leader(read).await;
             listed.map_err(|leader| forwarded_not_leader_status(&leader))?.map(Response::new)
         };
@@ -121,8 +128,22 @@ impl tokens_server::Tokens for TokensService {
         request: Request<RevokeTokenRequest>,
     ) -> Result<Response<RevokedToken>, Status> {
         let tenant = TenantScope::tenant_of(&request)?;
+        let units = TenantAccessLevel::of(&request).units().to_vec();
         let name = request.into_inner().name;
         validate_name(&name)?;
+        if !units.is_empty() {
+            let scope = TenantScope::for_tenant(tenant.as_ref());
+            let read = move |directory: &Directory| list_tokens(directory, &scope, &units);
+            let own = self
+                .shards
+                .queries()
+                .read_local_directory(read)
+                .await
+                .ok_or_else(not_loaded_status)??;
+            if own.tokens.iter().all(|token| token.name != name) {
+                return Err(not_found_status("API token", &name, "token list"));
+            }
+        }
         let revoke = RevokeApiToken { tenant: tenant.wire_name().to_owned(), name: name.clone() };
         self.commit(Kind::RevokeApiToken(revoke)).await?.map_err(|rejection| {
             if rejection.code() == RejectionCode::Invalid {
@@ -152,6 +173,34 @@ impl tokens_server::Tokens for TokensService {
 }
 
 impl TokensService {
+    /// Returns the business units that a request names, or else those of its sender.
+    async fn units_of_new_token(
+        &self,
+        request: &Request<CreateTokenRequest>,
+        tenant: TenantName<&str>,
+    ) -> Result<Vec<String>, Status> {
+        let access = TenantAccessLevel::of(request);
+        let named: BTreeSet<&String> = request.get_ref().units.iter().collect();
+        if named.is_empty() {
+            return Ok(access.units().to_vec());
+        }
+
+        let feature = VersionedFeature("a business unit", Feature::BusinessUnits);
+        require_cluster_feature(&self.shards, feature).await?;
+        // The leader is asked, because the client may have created the unit a moment ago.
+        let filter = GetDocumentsRequest { kind: "Unit".to_owned(), name: String::new() };
+        let units =
+            ClusterQuerier { shards: self.shards.clone() }.documents(filter).await?.documents;
+        let units: DocumentStore = units.into_iter().collect();
+        for unit in &named {
+            access.require(access.units().contains(unit), "that business unit")?;
+            if units.find("Unit", tenant.wire_name(), unit).is_none() {
+                return Err(not_found_status("business unit", unit, "get units"));
+            }
+        }
+        Ok(named.into_iter().cloned().collect())
+    }
+
     /// Commits a change to the directory, unless the cluster may still have nodes of a release that
     /// cannot apply it.
     async fn commit(&self, kind: Kind) -> Result<Result<(), Rejection>, Status> {
@@ -257,12 +306,20 @@ fn may_grant(creator: AccessRole, role: AccessRole) -> bool {
     )
 }
 
-fn list_tokens(directory: &Directory, scope: &TenantScope) -> Result<TokenList, Status> {
+/// Lists the tokens. A client that is limited to `units` gets those that reach no further.
+fn list_tokens(
+    directory: &Directory,
+    scope: &TenantScope,
+    units: &[String],
+) -> Result<TokenList, Status> {
+    let is_within = |token: &&ApiToken| {
+        units.is_empty()
+            || !token.units.is_empty() && token.units.iter().all(|unit| units.contains(unit))
+    };
     let mut tokens = Vec::new();
     for tenant in scope.filter(directory.tenants().cloned().collect())? {
-        tokens.extend(
-            directory.api_tokens().of_tenant(tenant.tenant_name().wire_name()).map(token_info),
-        );
+        let all = directory.api_tokens().of_tenant(tenant.tenant_name().wire_name());
+        tokens.extend(all.filter(is_within).map(token_info));
     }
     Ok(TokenList { tokens })
 }
@@ -273,6 +330,7 @@ fn token_info(token: &ApiToken) -> TokenInfo {
         tenant: token.tenant.clone(),
         role: api_token_role(token).to_owned(),
         scopes: token.scopes.clone(),
+        units: token.units.clone(),
         created_at_ms: token.created_at_ms,
         created_by: token.created_by.clone(),
         expires_at_ms: token.expires_at_ms,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use api_types::TenantName;
 use auth::{AuthenticatedUser, Authenticator};
 use cluster_version::Feature;
-use config::{ConfigChangePlan, ConfigKey, ConfigSubmitter, DocumentKind, DocumentStore};
+use config::{ConfigChangePlan, ConfigKey, DocumentKind, DocumentStore};
 use node::{
     rbac::requester_name,
     shard_router::{ELECTION_WAIT, ShardRouter},
@@ -255,16 +255,20 @@ fn plan_return(
     former: &FormerUser,
 ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
     let FormerUser { tenant, name, title, email, login_name, .. } = former.clone();
+    let warning = current.documents.login_owner(&tenant, &login_name).map(|_| DocumentError {
+        document: format!("Agent {name}"),
+        field: "login_name".to_owned(),
+        message: "another user has taken this user's login name, so they have none now".to_owned(),
+        ..DocumentError::default()
+    });
+
     let agent = Agent { name, email, login_name, ..Agent::default() };
     let user = Document { tenant, title, kind: Some(Kind::Agent(agent)), ..Document::default() };
     let text = config::to_yaml(&[config::restored_user(&current.documents, &user, &user)]);
     let file = SourceFile { name: "deleted user".to_owned(), text };
-    config::check_as(
-        &ConfigSubmitter::Cluster,
-        &current.documents,
-        current.cluster_version,
-        &[file],
-    )
+    let mut plan = config::check(&current.documents, current.cluster_version, &[file])?;
+    plan.warnings.extend(warning);
+    Ok(plan)
 }
 
 /// Warns that reactivating a provisioned user overrides the identity provider, which does not send an

@@ -39,6 +39,7 @@ fn snapshot(sip_password: &str, login_hash: &str) -> AuthConfigSnapshot {
         api_tokens: ApiTokenStore::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),
         cluster_version: cluster_version::LATEST_VERSION,
+        suspended_tenants: Default::default(),
         tenants: BTreeMap::new(),
     }
 }

@@ -95,6 +95,12 @@ impl EndedCallCache {
     pub(super) fn oldest_ms(&self) -> Option<u64> {
         self.oldest.first().map(|(ended_ms, ..)| *ended_ms)
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: &str) {
+        self.calls.retain(|key, _| key.0 != tenant);
+        self.oldest.retain(|key| key.2 != tenant);
+    }
 }
 
 #[cfg(test)]

@@ -82,7 +82,7 @@ struct PackedStatistics {
 
 /// Compresses statistics into one database row per interval and subject (such as `queue` or
 /// `agent`), so that a query about queues does not read the agents' statistics.
-pub(super) fn pack(records: &[Record]) -> Vec<(Vec<u8>, Vec<u8>)> {
+pub(super) fn pack<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut subjects: BTreeMap<Vec<u8>, (u64, Vec<u8>)> = BTreeMap::new();
     for record in records {
         if let Some(Kind::Interval(interval)) = &record.kind {
@@ -93,6 +93,14 @@ pub(super) fn pack(records: &[Record]) -> Vec<(Vec<u8>, Vec<u8>)> {
         }
     }
     subjects.into_iter().map(|(tag, (at_ms, all))| (tag, compress(at_ms, &all))).collect()
+}
+
+/// Returns a row of [`pack`] without some records, or `None` if it has none of them.
+pub(super) fn repack_without(row: &[u8], is_removed: impl Fn(&Record) -> bool) -> Option<Vec<u8>> {
+    let records = unpack(row).ok().filter(|records| records.iter().any(&is_removed))?;
+    let kept = records.iter().filter(|record| !is_removed(record));
+    let kept: Vec<u8> = kept.flat_map(Message::encode_length_delimited_to_vec).collect();
+    Some(compress(at_ms(row), &kept))
 }
 
 /// Compresses any records into one chunk for a backup.

@@ -6,7 +6,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, mpsc::sync_channel},
+    sync::{
+        Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        mpsc::{SyncSender, sync_channel},
+    },
 };
 
 use api_types::erasure::{ERASED_CALLS_MAX, ErasedCalls, PersonNumber, merge_calls};
@@ -14,12 +17,17 @@ use cluster::{CdrOutbox, PSEUDO_SHARD_MIN, RaftStoreError, TaggedOutboxRecord};
 use prost::Message as _;
 use proto::v1::{ErasedCall, FoundCalls, NumberSearch, Record, Tombstone, record::Kind};
 
-use super::{RecordStore, RecordWriter, RecordWriterTask};
+use super::{
+    RecordStore, RecordWriter, RecordWriterTask,
+    interval_statistics::{repack_without, statistics_shard},
+};
 
 /// The pseudo-shard whose rows are the applied tombstones, by ID.
 const TOMBSTONE_SHARD: u32 = PSEUDO_SHARD_MIN | (1 << 29);
 /// The number of calls that the writer thread rewrites before it stores new records again.
 const CALLS_PER_STEP: usize = 16;
+/// The same for the log entries that are searched for a deleted tenant's records.
+const ENTRIES_PER_STEP: usize = 256;
 
 /// The tombstones that this node applies to every record that it stores. Clones share the state.
 #[derive(Clone, Default)]
@@ -30,12 +38,16 @@ struct TombstoneIndex {
     /// The tombstones whose calls have been rewritten on disk, by ID.
     stored: BTreeMap<u64, Arc<Tombstone>>,
     calls: ErasedCalls,
+    /// The deleted tenants, of whose records only the time and the tenant's name remain.
+    tenants: BTreeSet<String>,
 }
 
 /// The part of an erasure that the writer thread runs, so that it never races with another write.
 pub(super) enum ErasureStep {
     /// Rewrites the stored records of these calls.
     Rewrite(Vec<u64>),
+    /// Rewrites some log entries of a shard from this index, and sends the index at which to continue.
+    RewriteAll { shard: u32, from: u64, next: SyncSender<Option<u64>> },
     /// Stores a tombstone whose calls have been rewritten.
     Store(Arc<Tombstone>),
     /// Deletes the tombstone with this ID.
@@ -56,7 +68,16 @@ impl AppliedTombstones {
 
     /// Returns a copy of the record without its erased data, or `None` if it contains none.
     pub(super) fn redacted(&self, record: &Record) -> Option<Record> {
-        self.read().calls.redacted(record)
+        let index = self.read();
+        if record.kind.is_some() && index.tenants.contains(&record.tenant) {
+            let Record { at_ms, tenant, .. } = record;
+            return Some(Record { at_ms: *at_ms, tenant: tenant.clone(), ..Record::default() });
+        }
+        index.calls.redacted(record)
+    }
+
+    pub(super) fn is_of_deleted_tenant(&self, record: &Record) -> bool {
+        self.read().tenants.contains(&record.tenant)
     }
 
     fn read(&self) -> RwLockReadGuard<'_, TombstoneIndex> {
@@ -71,9 +92,14 @@ impl AppliedTombstones {
 impl TombstoneIndex {
     fn rebuild(&mut self) {
         self.calls = ErasedCalls::default();
-        for tombstone in self.stored.values() {
-            self.calls.extend(&tombstone.tenant, &tombstone.calls);
+        for tombstone in self.stored.clone().values() {
+            self.add(tombstone);
         }
+    }
+
+    fn add(&mut self, tombstone: &Tombstone) {
+        self.calls.extend(&tombstone.tenant, &tombstone.calls);
+        self.tenants.extend(tombstone.is_whole_tenant.then(|| tombstone.tenant.clone()));
     }
 }
 
@@ -151,10 +177,13 @@ impl RecordStore {
                 continue;
             }
             // New writes are redacted from here on, so only the earlier ones need rewriting.
-            self.tombstones.write().calls.extend(&tombstone.tenant, &tombstone.calls);
+            self.tombstones.write().add(tombstone);
             self.redact_cache(tombstone);
             for calls in tombstone.calls.chunks(CALLS_PER_STEP) {
                 self.run_step(ErasureStep::Rewrite(calls.iter().map(|it| it.call).collect()))?;
+            }
+            if tombstone.is_whole_tenant {
+                self.erase_tenant(&tombstone.tenant)?;
             }
             self.run_step(ErasureStep::Store(Arc::clone(tombstone)))?;
             self.tombstones.write().stored.insert(tombstone.id, Arc::clone(tombstone));
@@ -169,11 +198,25 @@ impl RecordStore {
         if !expired.is_empty() {
             let mut stored = self.tombstones.read().stored.clone();
             expired.iter().for_each(|id| drop(stored.remove(id)));
-            let mut index = TombstoneIndex { stored, calls: ErasedCalls::default() };
+            let mut index = TombstoneIndex { stored, ..TombstoneIndex::default() };
             index.rebuild();
             *self.tombstones.write() = index;
         }
         Ok(self.outbox.sync()?)
+    }
+
+    /// Rewrites all records and statistics, because a tenant may have been on any shard.
+    fn erase_tenant(&self, tenant: &str) -> anyhow::Result<()> {
+        self.ended_call_cache().remove_tenant(tenant);
+        for shard in self.outbox.shards().into_iter().flat_map(|it| [it, statistics_shard(it)]) {
+            let mut position = Some(0);
+            while let Some(from) = position {
+                let (next, received) = sync_channel(1);
+                self.run_step(ErasureStep::RewriteAll { shard, from, next })?;
+                position = received.recv()?;
+            }
+        }
+        Ok(())
     }
 
     fn redact_cache(&self, tombstone: &Tombstone) {
@@ -197,12 +240,26 @@ impl RecordStore {
 
 impl RecordWriter {
     pub(super) fn erase(&self, step: ErasureStep) -> Result<(), RaftStoreError> {
+        let redact = |bytes: &[u8]| {
+            let record = self.tombstones.redacted(&Record::decode(bytes).ok()?)?;
+            Some(record.encode_to_vec())
+        };
         match step {
-            ErasureStep::Rewrite(calls) => {
-                let redact = |bytes: &[u8]| {
-                    let record = self.tombstones.redacted(&Record::decode(bytes).ok()?)?;
-                    Some(record.encode_to_vec())
+            ErasureStep::RewriteAll { shard, from, next } => {
+                let without_deleted =
+                    |row: &[u8]| repack_without(row, |it| self.tombstones.is_of_deleted_tenant(it));
+                let rewrite = |row: &[u8]| {
+                    if shard == statistics_shard(shard) {
+                        without_deleted(row)
+                    } else {
+                        redact(row)
+                    }
                 };
+                let _ =
+                    next.send(self.outbox.rewrite_from(shard, from, ENTRIES_PER_STEP, &rewrite)?);
+                Ok(())
+            }
+            ErasureStep::Rewrite(calls) => {
                 for shard in self.outbox.shards() {
                     for call in &calls {
                         self.outbox.rewrite_tagged(shard, &call.to_be_bytes(), &redact)?;

@@ -7,7 +7,7 @@
 mod version_changes;
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 
@@ -115,6 +115,40 @@ impl ConfigHistory {
         let latest = newest_first.find(|entry| entry.replaced.keys.contains(key));
         if let Some(entry) = latest.filter(|entry| !entry.superseded.contains_key(key)) {
             entry.superseded.insert(key.clone(), before.cloned());
+        }
+    }
+
+    /// Removes every trace of some documents, so that no rollback brings them back.
+    pub(super) fn forget(
+        &mut self,
+        current: &DocumentStore,
+        is_forgotten: impl Fn(&Document) -> bool,
+    ) {
+        // A version stores only what it replaced. What it wrote is what the next change replaced.
+        let mut written: BTreeMap<ConfigKey, Option<Arc<Document>>> = BTreeMap::new();
+        self.bytes = 0;
+        for entry in self.entries.iter_mut().rev() {
+            let mut kept = Vec::new();
+            for (key, before) in entry.replaced.documents.iter().rev() {
+                let next = written
+                    .insert(key.clone(), before.clone())
+                    .unwrap_or_else(|| current.get(key).cloned());
+                let after = entry.superseded.get(key).cloned().unwrap_or(next);
+                if before.iter().chain(&after).any(|it| is_forgotten(it)) {
+                    entry.superseded.remove(key);
+                } else {
+                    kept.push((key.clone(), before.clone()));
+                }
+            }
+
+            if kept.len() < entry.replaced.len() {
+                let mut replaced = ReplacedDocuments::default();
+                kept.into_iter().rev().for_each(|(key, before)| replaced.push(key, before));
+                entry.metadata.documents = u32::try_from(replaced.len()).unwrap_or(u32::MAX);
+                entry.metadata.note.clear();
+                entry.replaced = replaced.into();
+            }
+            self.bytes += entry.replaced.bytes;
         }
     }
 

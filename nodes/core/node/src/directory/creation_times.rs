@@ -32,6 +32,11 @@ impl CreationTimes {
                 .collect(),
         )
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: TenantName<&str>) {
+        self.0.retain(|key, _| key.0.as_ref() != tenant);
+    }
 }
 
 impl Directory {

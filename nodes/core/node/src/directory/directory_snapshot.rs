@@ -234,6 +234,7 @@ impl Directory {
             user_activity: self.accounts.activity.save(),
             api_tokens: self.api_tokens.save(),
             statistics_gaps: self.statistics_gaps.clone(),
+            deleted_tenants: self.deleted_tenants.clone(),
             ..DirectorySnapshot::default()
         };
         self.nodes.save(&mut snapshot);
@@ -319,6 +320,7 @@ impl Directory {
             recent_configs: ConfigVersionCache::starting_at(snapshot.version, &documents),
             documents,
             statistics_gaps: snapshot.statistics_gaps,
+            deleted_tenants: snapshot.deleted_tenants,
             last_backup_ms: snapshot.last_backup_ms,
             tombstones: Tombstones::restore(snapshot.tombstones),
             idempotency: IdempotencyRecords::restore(snapshot.idempotency_records),

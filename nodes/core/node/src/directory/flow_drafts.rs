@@ -46,6 +46,11 @@ impl FlowDrafts {
         let drafts = self.0.range(first..).map(|(_, draft)| &**draft);
         drafts.take_while(move |draft| draft.tenant == tenant.wire_name())
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: &str) {
+        self.0.retain(|key, _| key.0 != tenant);
+    }
 }
 
 impl Directory {

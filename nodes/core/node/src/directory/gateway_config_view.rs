@@ -39,6 +39,8 @@ pub(super) enum GatewayConfigPart {
     /// A prompt, identified by tenant and name.
     Prompt(String, String),
     Rest,
+    /// So much has changed that gateways need the whole configuration.
+    Everything,
 }
 
 /// The current revision of the gateways' configuration and the recent changes that led to it, from
@@ -134,9 +136,11 @@ impl Directory {
         let tenants: Vec<_> = tenants.iter().map(|(name, id)| ((*name).to_owned(), *id)).collect();
         let documents = std::sync::Arc::clone(&self.documents);
         let is_rehearsal = self.is_rehearsal;
+        let suspended = self.suspended_tenant_names();
         Some(move || {
             let tenants = tenants.iter().map(|(name, id)| (name.as_str(), *id)).collect();
-            documents.documents().for_each(|document| add_to_view(&mut view, document, &tenants));
+            let served = documents.documents().filter(|it| !is_withheld(&suspended, it));
+            served.for_each(|document| add_to_view(&mut view, document, &tenants));
             if is_rehearsal { with_inbound_trunks(view) } else { view }
         })
     }
@@ -164,6 +168,7 @@ impl Directory {
                     .for_each(|document| add_to_view(&mut view, document, &tenants));
             }
         }
+        let suspended = self.suspended_tenant_names();
         for part in changed {
             let (kind, name) = match part {
                 GatewayConfigPart::Number(name) => ("Number", name),
@@ -179,12 +184,13 @@ impl Directory {
                     }
                     continue;
                 }
-                GatewayConfigPart::Rest => continue,
+                GatewayConfigPart::Rest | GatewayConfigPart::Everything => continue,
             };
             let count_before = view.numbers.len() + view.credentials.len();
             let key =
                 DocumentKind::from_name(kind).map(|kind| ConfigKey::new(kind, "", name.clone()));
-            if let Some(document) = key.and_then(|key| self.documents.get(&key)) {
+            let found = key.and_then(|key| self.documents.get(&key));
+            if let Some(document) = found.filter(|it| !is_withheld(&suspended, it)) {
                 add_to_view(&mut view, document, &tenants);
             }
             if view.numbers.len() + view.credentials.len() == count_before {
@@ -194,6 +200,10 @@ impl Directory {
             }
         }
         Some(if self.is_rehearsal { with_inbound_trunks(view) } else { view })
+    }
+
+    fn suspended_tenant_names(&self) -> BTreeSet<String> {
+        self.suspended_tenants().map(|row| row.name.clone()).collect()
     }
 
     fn add_prompt_to_view(
@@ -237,7 +247,7 @@ impl Directory {
         let reports_own_parts = matches!(kind, Some(directory_entry::Kind::NoteSounds(_)));
         let mut parts = self.execute(kind, staged)?;
         let revision = GatewayConfigRevision { version: self.view_version(), at_ms: self.at_ms };
-        if restores {
+        if restores || parts.contains(&GatewayConfigPart::Everything) {
             self.revisions = GatewayConfigChangeLog::starting_at(revision);
         } else {
             parts.extend(
@@ -247,6 +257,12 @@ impl Directory {
         }
         Ok(())
     }
+}
+
+/// Returns whether a document is a number or a user of a suspended tenant, which gateways then refuse.
+fn is_withheld(suspended: &BTreeSet<String>, document: &Document) -> bool {
+    matches!(document.kind, Some(document::Kind::Number(_) | document::Kind::Agent(_)))
+        && suspended.contains(&document.tenant)
 }
 
 /// Leaves the gateways no way to reach a carrier, so that they neither register nor dial.

@@ -240,6 +240,11 @@ impl IdempotencyRecords {
             self.0.remove(&tenant);
         }
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: u32) {
+        self.0.remove(&tenant);
+    }
 }
 
 impl TenantRecords {

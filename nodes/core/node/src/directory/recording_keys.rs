@@ -1,7 +1,7 @@
 //! Stores the keys that encrypt each tenant's call recordings. Nodes cannot use them, because the
 //! private keys are encrypted with a master key that only workers have.
 //!
-//! No version is ever removed, because a gateway's spool or a backup of the database may need it.
+//! Only a tenant's deletion removes a version, because a gateway's spool or a backup of the database may need it.
 //! A key is bound to its tenant's number, which is permanent and which a restore preserves.
 //! The recording store has a copy of each version, from which a restored cluster adds those it lacks.
 
@@ -102,6 +102,11 @@ impl RecordingKeyStore {
         let row = self.0.get_mut(&tenant).filter(has_version).ok_or_else(invalid_key)?;
         row.rewrapped_version = row.rewrapped_version.max(version);
         Ok(())
+    }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: u32) {
+        self.0.remove(&tenant);
     }
 }
 

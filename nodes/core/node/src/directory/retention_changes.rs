@@ -54,6 +54,11 @@ impl RetentionChanges {
         }
         changes.push(change);
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: &str) {
+        self.0.remove(tenant);
+    }
 }
 
 impl Directory {

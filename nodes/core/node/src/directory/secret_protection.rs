@@ -52,6 +52,12 @@ impl SecretProtection {
     pub(super) fn forget(&mut self, tenant_and_name: &(String, String)) {
         self.former_destinations.remove(tenant_and_name);
     }
+
+    /// Forgets a deleted tenant, and has the replicas purge the log entries with its data.
+    pub(super) fn remove_tenant(&mut self, tenant: &str) {
+        self.former_destinations.retain(|key, _| key.0 != tenant);
+        self.purge_epoch += 1;
+    }
 }
 
 /// Adds where a document sends its secrets.

@@ -66,6 +66,11 @@ impl SecretStore {
             .take_while(|((owner, _), _)| owner == tenant_key)
             .count()
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: &str) {
+        self.0.retain(|key, _| key.0 != tenant);
+    }
 }
 
 impl Directory {

@@ -23,6 +23,10 @@ impl Directory {
             accounts: self.accounts.clone(),
             api_tokens: self.api_tokens.clone(),
             cluster_version: self.cluster_version,
+            suspended_tenants: self
+                .suspended_tenants()
+                .map(|row| row.tenant_name().into_owned())
+                .collect(),
             tenants: self
                 .tenants()
                 .map(|row| (row.tenant_name().into_owned(), row.number))

@@ -32,7 +32,7 @@ pub const RESTORE_MOVE_INCREMENT: u64 = 2;
 /// snapshots include it only if the cluster version supports tenants.
 #[derive(Debug, Default, Clone, PartialEq)]
 pub(super) struct TenantRegistry {
-    rows: BTreeMap<u32, TenantRow>,
+    pub(super) rows: BTreeMap<u32, TenantRow>,
 }
 
 impl TenantRegistry {
@@ -213,10 +213,12 @@ impl Directory {
     /// tenant that has the shard's number, and the first real tenant takes it over. Later tenants
     /// get numbers from `FIRST_INSTALLED_TENANT` upwards.
     fn free_number(&self, shard: u32) -> u32 {
-        if shard < FIRST_INSTALLED_TENANT && !self.tenants.rows.contains_key(&shard) {
+        let used =
+            || self.tenants().chain(self.deleted_tenants().map(|it| it.0)).map(|row| row.number);
+        if shard < FIRST_INSTALLED_TENANT && used().all(|number| number != shard) {
             return shard;
         }
-        let last = self.tenants.rows.keys().next_back().copied().unwrap_or(0);
+        let last = used().max().unwrap_or(0);
         last.max(FIRST_INSTALLED_TENANT - 1) + 1
     }
 
@@ -384,6 +386,7 @@ impl Directory {
         self.sync_report_deliveries();
 
         tenants.rows.into_values().for_each(|row| self.restore_tenant(row));
+        self.restore_deleted_tenants(saved.deleted_tenants);
         self.restore_journal(journal::Journal::restore(saved.journal));
         self.continue_time_of_backup(saved.at_ms, saved.time_jump.unwrap_or_default());
         self.changes += 1;
@@ -412,6 +415,8 @@ impl Directory {
             shard,
             own: saved.own,
             created_at_ms: saved.created_at_ms,
+            delete_at_ms: saved.delete_at_ms,
+            deleted_by: saved.deleted_by,
             r#move: saved.r#move + RESTORE_MOVE_INCREMENT,
             documents: self.version,
             ..TenantRow::default()

@@ -106,6 +106,7 @@ mod tests {
             at_ms: 0,
             calls: vec![ErasedCall::default(); calls],
             audio_files: vec![format!("audio{id}")],
+            is_whole_tenant: false,
         };
         DirectoryEntry { at_ms: 9_000, id: None, kind: Some(Kind::AddTombstone(tombstone)) }
     }

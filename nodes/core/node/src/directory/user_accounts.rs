@@ -60,18 +60,18 @@ impl UserChange {
 
     /// Says how the user's rights have changed, unless they have not or a plain agent was added.
     fn describe(&self, was_deleted: bool) -> Option<String> {
-        let plain = rights(&Agent::default());
+        let [before, after] = [&self.before, &self.after].map(|user| rights(user.as_deref()));
         let text = match self.agents() {
             [None, Some(new)] if was_deleted && new.deactivated => {
-                format!("restored as {}, but deactivated", rights(new))
+                format!("restored as {after}, but deactivated")
             }
-            [None, Some(new)] if was_deleted => format!("restored as {}", rights(new)),
-            [None, Some(new)] if rights(new) != plain => format!("created as {}", rights(new)),
-            [Some(old), None] => format!("deleted, was {}", rights(old)),
+            [None, Some(_)] if was_deleted => format!("restored as {after}"),
+            [None, Some(_)] if after != before => format!("created as {after}"),
+            [Some(_), None] => format!("deleted, was {before}"),
             [Some(old), Some(new)] => {
                 let status = if new.deactivated { "deactivated" } else { "reactivated" };
                 let status = (old.deactivated != new.deactivated).then_some(status);
-                match (status, rights(old), rights(new)) {
+                match (status, before, after) {
                     (None, old, new) if old == new => return None,
                     (Some(status), old, new) if old == new => format!("{status} as {new}"),
                     (None, old, new) => format!("role changed from {old} to {new}"),
@@ -87,13 +87,23 @@ impl UserChange {
     }
 }
 
-/// Describes a user's role, such as `supervisor of north, south`.
-fn rights(agent: &Agent) -> String {
+/// Describes a user's role, such as `supervisor of north, south` or `admin for the unit claims`.
+fn rights(user: Option<&Document>) -> String {
+    let Some((user, agent)) = user.and_then(|it| Some((it, agent_in(it)?))) else {
+        return "agent".to_owned();
+    };
     let role = if agent.role() == UserRole::Unspecified { UserRole::Agent } else { agent.role() };
-    match agent.leads.as_slice() {
-        [] => role.word().to_owned(),
-        teams => format!("{} of {}", role.word(), teams.join(", ")),
+    let mut text = match agent.custom_role.as_str() {
+        "" => role.word().to_owned(),
+        custom => format!("{custom} (based on {})", role.word()),
+    };
+    if !agent.leads.is_empty() {
+        text += &format!(" of {}", agent.leads.join(", "));
     }
+    if !config::granted_units(user).is_empty() {
+        text += &format!(" for the unit {}", config::granted_units(user).join(", "));
+    }
+    text
 }
 
 /// Describes a login policy, such as `(SSO required, idle timeout 15 min)`.
@@ -169,6 +179,33 @@ impl Directory {
                 );
                 self.audit_access(by, subject);
             }
+        }
+    }
+
+    /// Audits the changes of custom roles, and the moves of queues and teams between business units.
+    pub(super) fn follow_roles_and_units(&mut self, before: &DocumentStore, by: &str) {
+        let after = Arc::clone(&self.documents);
+        for document in
+            ["Role", "Queue", "Team"].into_iter().flat_map(|kind| after.of_kind_named(kind))
+        {
+            let Some(key) = config::key(document) else { continue };
+            let old = before.get(&key).filter(|old| !Arc::ptr_eq(old, document));
+            let describe = |it: &Document| match &it.kind {
+                Some(document::Kind::Role(role)) => format!("the scopes {}", role.scopes.join(" ")),
+                _ if it.unit.is_empty() => "no unit".to_owned(),
+                _ => format!("the unit {}", it.unit),
+            };
+            let Some((old, new)) =
+                old.map(|old| (describe(old), describe(document))).filter(|(old, new)| old != new)
+            else {
+                continue;
+            };
+            let tenant = TenantName::new(&document.tenant).display_name();
+            let noun = config::kind_noun(key.kind.name);
+            self.audit_access(
+                by,
+                format!("tenant {tenant}, {noun} {}: changed from {old} to {new}", key.name),
+            );
         }
     }
 

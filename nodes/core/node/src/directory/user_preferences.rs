@@ -77,6 +77,12 @@ impl PreferenceStore {
         };
         Err(reject(RejectionCode::LimitReached, &why))
     }
+
+    /// Forgets a deleted tenant.
+    pub(super) fn remove_tenant(&mut self, tenant: &str) {
+        self.0 =
+            std::mem::take(&mut self.0).into_iter().filter(|(key, _)| key.0 != tenant).collect();
+    }
 }
 
 impl Directory {

@@ -191,6 +191,7 @@ impl ShardTenants {
                 }
             }
         }
+        tenants.count_deletions();
         *self = tenants;
         Ok(())
     }

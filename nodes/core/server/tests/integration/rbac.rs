@@ -183,6 +183,8 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         "Use their own desk session",
         &["Desk/GetSession", "Desk/GetDisplayNames", "Desk/EndSession", "Desk/WatchDesk"],
     ),
+    ("[Delete a tenant]", &["Tenants/DeleteTenant", "Tenants/CancelTenantDeletion"]),
+    ("List the deletions of tenants", &["Tenants/ListTenantDeletions"]),
     (
         "View cluster status",
         &[
@@ -589,7 +591,7 @@ async fn denial_with_session(
         "the certificate has the role",
         "the session has the role",
         "requires a client certificate; use cordctl",
-        "the API token needs the scope",
+        "the API token or custom role needs the scope",
         "an API token may not call",
         "an API token with scopes may not call",
     ];

@@ -267,7 +267,9 @@ impl ReportSchedulingState {
         let mut all: BTreeMap<(ReportKey, u32), DueReport> = BTreeMap::new();
         let Some(kind) = DocumentKind::from_name("Report") else { return Vec::new() };
         let mut last: Option<(ReportKey, Arc<Document>, ReportSchedule)> = None;
-        for delivery in self.deliveries.rows() {
+        let suspended: Vec<_> =
+            self.tenants.iter().filter(|row| row.delete_at_ms > 0).map(|row| &row.name).collect();
+        for delivery in self.deliveries.rows().filter(|it| !suspended.contains(&&it.tenant)) {
             let report = report_key(delivery);
             // Deliveries are sorted by report, so a report's schedule is computed once and reused
             // for all its recipients.
@@ -286,6 +288,7 @@ impl ReportSchedulingState {
                     _ => None,
                 });
             }
+
             let Some((_, document, periods)) = &last else { continue };
             let tenant =
                 self.tenants.iter().find(|row| row.tenant_name().wire_name() == delivery.tenant);

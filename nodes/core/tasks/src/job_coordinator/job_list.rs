@@ -76,7 +76,17 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
     for tenant in sampled.iter().map(TenantName::as_ref) {
         add(Kind::EvaluationSampling, Some(tenant), with_rules.contains(&tenant).into());
     }
+    for (row, _) in directory.deleted_tenants() {
+        add(Kind::TenantHistoryDeletion, Some(row.tenant_name()), 0);
+        add(Kind::TenantRecordingsDeletion, Some(row.tenant_name()), 0);
+    }
     jobs.extend(super::mailboxes::jobs(documents));
+
+    // A suspended tenant no longer writes to customers, or takes their mail.
+    let reaches_customers = [Kind::SmsOutbox, Kind::MailboxImport, Kind::MailboxDelivery];
+    for row in directory.suspended_tenants() {
+        jobs.retain(|job| job.tenant != row.name || !reaches_customers.contains(&job.kind()));
+    }
 
     // A rehearsal only publishes its recordings.
     let is_rehearsal = directory.is_rehearsal();

@@ -6,12 +6,13 @@ use api_types::TenantName;
 use cluster_version::Feature;
 use node::{directory::Directory, monotonic_clock::now_us, task_dispatcher::WorkerTaskError};
 use proto::v1::{
-    AuditLine, RecordingResult, ScheduledJob, ScheduledJobKind as Kind, TaskResult,
+    AuditLine, RecordingResult, ScheduledJob, ScheduledJobKind as Kind, TaskResult, TenantStore,
     TranscriptionResult, WebhookStatus, WriteAuditRequest, change_recording_keys::Change,
-    quality_result, sms_result, task_result::Output, webhook_result,
+    change_tenant_deletion::Step, quality_result, sms_result, task_result::Output, webhook_result,
 };
 
 use super::{JobCoordinator, job_list, task_settings::existing_webhooks};
+use crate::tenant_deletion;
 
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -27,6 +28,9 @@ impl JobCoordinator {
         }
         match result.output {
             Some(Output::RecordingResult(result)) => self.record_recordings(job, result).await?,
+            Some(Output::DatabaseResult(result)) if !result.has_more => {
+                self.record_emptied(job, TenantStore::Database).await?
+            }
             Some(Output::TranscriptionResult(result)) => self.record_transcripts(job, &result),
             Some(Output::WebhookResult(result)) => self.record_webhooks(job, result.kind).await,
             Some(Output::MailboxResult(result)) => self.record_mailbox(job, &result),
@@ -99,6 +103,9 @@ impl JobCoordinator {
             })
         };
         match job.kind() {
+            Kind::TenantRecordingsDeletion if !progress.has_more => {
+                self.record_emptied(job, TenantStore::Recordings).await?
+            }
             Kind::RecordingRetention if progress.done > 0 => {
                 self.audit_expiry(job, progress.done).await?
             }
@@ -120,6 +127,19 @@ impl JobCoordinator {
                 }
             }
             _ => {}
+        }
+        Ok(())
+    }
+
+    /// Records that a store has nothing of a deleted tenant, unless the directory knows that.
+    async fn record_emptied(&self, job: &ScheduledJob, store: TenantStore) -> anyhow::Result<()> {
+        let is_pending = self.read(job, move |directory, job| {
+            let (_, deleted) =
+                directory.deleted_tenants().find(|(row, _)| row.name == job.tenant)?;
+            deleted.pending().find(|pending| *pending == store)
+        });
+        if is_pending.await.is_some() {
+            tenant_deletion::commit(&self.shards, &job.tenant, Step::Emptied(store.into())).await?;
         }
         Ok(())
     }

@@ -11,9 +11,10 @@ use node::{
     task_dispatcher::WorkerTaskError,
 };
 use proto::v1::{
-    ConversationTask, ExpireHistoryTask, MessageCleanup, RecordingExpiry, RecordingFormat,
-    RecordingTask, ScheduledJob, ScheduledJobKind, Task, WebhookCleanup, WebhookTask,
-    conversation_task, directory_entry, document, recording_task, task::Kind, webhook_task,
+    ConversationTask, DatabaseTask, ExpireHistoryTask, MessageCleanup, RecordingExpiry,
+    RecordingFormat, RecordingTask, ScheduledJob, ScheduledJobKind, Task, TenantRow,
+    WebhookCleanup, WebhookTask, conversation_task, database_task, directory_entry, document,
+    recording_task, task::Kind, webhook_task,
 };
 
 use super::{JobCoordinator, job_list};
@@ -36,6 +37,12 @@ impl JobCoordinator {
             Some(Kind::Conversations(_)) => {
                 let task = self.read(job, |directory, _| Some(message_cleanup(directory))).await;
                 task.map(|task| Kind::Conversations(task.into()))
+            }
+            Some(Kind::Database(_)) => {
+                let operation =
+                    self.read(job, |it, job| Some(deleted_tenant(it, job)?.name.clone())).await;
+                let operation = operation.map(database_task::Operation::DeleteTenant);
+                operation.map(|it| Kind::Database(DatabaseTask { operation: Some(it) }))
             }
             Some(Kind::Recording(task)) => {
                 self.read(job, |it, job| recording_task(it, job, task)).await.map(Kind::Recording)
@@ -140,11 +147,27 @@ fn days_ago_ms(directory: &Directory, days: u32) -> u64 {
     directory.retention_time_ms(now_us() / 1_000).saturating_sub(u64::from(days) * DAY_MS)
 }
 
+fn deleted_tenant<'a>(directory: &'a Directory, job: &ScheduledJob) -> Option<&'a TenantRow> {
+    directory.deleted_tenants().map(|(row, _)| row).find(|row| row.name == job.tenant)
+}
+
 fn recording_task(
     directory: &Directory,
     job: &ScheduledJob,
     requested: RecordingTask,
 ) -> Option<RecordingTask> {
+    // Only the directory says which tenant is deleted, whatever a worker asks for.
+    if let Some(recording_task::Operation::DeleteTenant(_)) = requested.operation {
+        let TenantRow { name, number, .. } = deleted_tenant(directory, job)?;
+        let operation = requested.operation;
+        return Some(RecordingTask {
+            tenant: name.clone(),
+            tenant_number: *number,
+            operation,
+            ..Default::default()
+        });
+    }
+
     let name = job_list::tenant_of(job)?;
     // The database can know tenants of an earlier cluster, whose keys this one does not have.
     let tenant = directory.recording_tenant(name)?;

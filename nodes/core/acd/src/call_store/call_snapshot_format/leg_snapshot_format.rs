@@ -64,7 +64,7 @@ stored! {
         earlier: optional message<LegMediaQuality> = 1,
         latest: optional message<LegMediaQuality> = 2,
         owner_epoch: uint32 = 3,
-        pauses_silently: bool = 4,
+        silence_suppression: int32 = 4,
     }
 }
 

@@ -141,6 +141,7 @@ impl GoldenScriptRunner {
             ids: list("ids").iter().map(|id| parse_conversation(id)).collect(),
             queues: list("queues"),
             only_queues: list("only-queues"),
+            all_of_queues: settings.contains_key("all-of-queues"),
             agents: list("agents"),
             agents_or_queued: settings.contains_key("or-queued"),
             states: list("states").iter().map(state).collect(),

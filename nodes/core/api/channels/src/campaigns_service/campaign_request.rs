@@ -64,7 +64,10 @@ impl<'a> CampaignRequest<'a> {
         let mut campaigns = config.campaigns();
         // An agent can only schedule callbacks, and the worker limits those to their own calls.
         if !matches!(access, TenantAccessLevel::Own(_)) {
-            campaigns.retain(|campaign| access.controls_queue(&campaign.queue));
+            campaigns.retain(|it| {
+                access.owns("Campaign", &it.name)
+                    || access.controls_queue(&it.queue) && access.may_read("Campaign", &it.name)
+            });
         }
         Ok((
             Self {

@@ -21,6 +21,7 @@ impl Client {
     /// decides, and only without one its queue.
     pub(super) fn controls(&self, live: &LiveConversation) -> bool {
         match live.agent.as_str() {
+            _ if self.access.owns_queue(&live.queue) => true,
             "" => !self.is_agent() && self.access.controls_queue(&live.queue),
             agent => self.access.has_agent(agent),
         }

@@ -11,10 +11,7 @@ use node::{
     acd_proto_conversion::{id_from_hex, id_to_hex},
     rbac,
 };
-use node_api::{
-    access_control::TenantAccessLevel,
-    call_summaries::{customer_number, opens_customer_history},
-};
+use node_api::call_summaries::{customer_number, opens_customer_history};
 use node_api_history::history_service::query_planning::QueryPlanner;
 use proto::v1::{
     CallDetail, ContactRecord, Conversation, ConversationSearch, CustomerAddresses,
@@ -60,10 +57,15 @@ impl ConversationsService {
             _ => return Err(Status::invalid_argument("set either conversation_id or call_id")),
         };
 
-        // The customer's current agent sees all contacts. Other users see only their teams' contacts.
-        let access = if is_served { TenantAccessLevel::All } else { client.access.clone() };
-        let visibility = if is_served { None } else { self.visibility(client).await };
-        let planner = self.history.contact_planner(client.scope(), access).await?;
+        // The customer's current agent sees all contacts that are not private. Other users see only
+        // their teams' contacts.
+        let scope = client.scope();
+        let access = client.access.clone();
+        let planner = match is_served {
+            true => self.history.customer_planner(scope, access).await?,
+            false => self.history.contact_planner(scope, access).await?,
+        };
+        let visibility = planner.visibility.clone();
         let found = self.conversations_of(client, key, visibility).await?;
         let described = found.into_iter().map(|it| Box::pin(self.describe(&planner, it)));
         let mut contacts = try_join_all(described).await?;
@@ -103,8 +105,14 @@ impl ConversationsService {
             }
         }
 
+        let planner = self.history.customer_planner(client.scope(), client.access.clone()).await?;
         for key in keys {
-            if self.conversations_of(client, key, None).await?.iter().any(|it| it.id == id) {
+            if self
+                .conversations_of(client, key, planner.visibility.clone())
+                .await?
+                .iter()
+                .any(|it| it.id == id)
+            {
                 return Ok(true);
             }
         }

@@ -155,13 +155,14 @@ fn open_query(
             query.agents = agents.map(str::to_owned).collect();
             query.only_queues = std::mem::replace(&mut query.queues, queues.cloned().collect());
             query.agents_or_queued = true;
+            query.all_of_queues = !user.whole_units().is_empty();
         }
     }
     Ok(query)
 }
 
 /// Returns the saved replies. A transfer can bring an agent a conversation of any queue, so the list
-/// is the same for everybody.
+/// depends only on the user's business units.
 pub(super) fn saved_replies(client: &Client) -> Vec<SavedReplyInfo> {
     let info = |document: &Document| match &document.kind {
         Some(Kind::SavedReply(reply)) if document.tenant == client.tenant.name.wire_name() => {
@@ -175,7 +176,8 @@ pub(super) fn saved_replies(client: &Client) -> Vec<SavedReplyInfo> {
         }
         _ => None,
     };
-    client.tenant.documents.of_kind_named("SavedReply").filter_map(|it| info(it)).collect()
+    let replies = client.tenant.documents.of_kind_named("SavedReply").filter_map(|it| info(it));
+    replies.filter(|reply| client.access.may_send("SavedReply", &reply.name)).collect()
 }
 
 fn page_size(requested: u32) -> u32 {

@@ -42,7 +42,9 @@ impl ConversationsService {
         let tenant = Box::pin(self.wait_for_inbox(client.tenant, &inbox)).await?;
         let missing = || not_found_status("inbox", &inbox, "get inboxes");
         let new = tenant.new_message(tenant.inbox(&inbox).ok_or_else(missing)?);
-        if !client.access.controls_queue(&new.queue) {
+        let is_own =
+            client.access.controls_queue(&new.queue) && client.access.may_read("Inbox", &inbox);
+        if !is_own && !client.access.owns("Inbox", &inbox) {
             client.access.require_whole_tenant("the queue of that inbox")?;
         }
         if new.inbox_type() != InboxType::Api {

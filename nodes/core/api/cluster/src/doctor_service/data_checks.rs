@@ -1,4 +1,4 @@
-//! Repeats what the status knows about lost data and quarantined audio.
+//! Repeats what the status knows about lost data, quarantined audio and suspended tenants.
 
 use health::checks::Check;
 use node::{
@@ -13,11 +13,15 @@ const LOSS_REMEDY: &str = "Remove the cause, and acknowledge the loss with `cord
                            resume`. See docs/alerts.md#cordboarddatalost.";
 const QUARANTINE_REMEDY: &str = "Release or delete them with `cordctl recording quarantine`. See \
                                  docs/recording-quarantine.md.";
+const SUSPENSION_REMEDY: &str = "`cordctl tenant deletions` shows what it waits for, and `cordctl \
+                                 tenant cancel-deletion` keeps the tenant. See docs/tenants.md.";
 
 impl DoctorService {
     pub(super) async fn check_data(&self) -> Vec<CheckResult> {
         let losses = self.querier.shards.queries().read_local_directory(check_losses).await;
         let mut results = losses.unwrap_or_default();
+        let suspensions = self.querier.shards.queries().read_local_directory(check_suspensions);
+        results.extend(suspensions.await.unwrap_or_default());
         for QuarantinedAudio { tenant, recordings } in
             self.querier.node_overview().await.quarantined_audio
         {
@@ -35,4 +39,14 @@ fn check_losses(directory: &Directory) -> Vec<CheckResult> {
     });
     let messages = directory.losses().map(describe_loss).chain(rewinds);
     messages.map(|message| Check::Cluster.failed(message, LOSS_REMEDY)).collect()
+}
+
+fn check_suspensions(directory: &Directory) -> Vec<CheckResult> {
+    let warnings = directory.suspended_tenants().map(|row| {
+        let at = config::format_local_minute(row.delete_at_ms, 0);
+        let message =
+            format!("tenant {} is suspended, and its deletion is due at {at} UTC", row.name);
+        Check::Cluster.warning(message, SUSPENSION_REMEDY)
+    });
+    warnings.collect()
 }

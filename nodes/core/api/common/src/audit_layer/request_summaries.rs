@@ -48,6 +48,7 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
         AuditedRequest::ConversationsActOnConversation(request) => act_on_conversation(request),
         AuditedRequest::MessagesChange(request) => change_voicemail(request),
         AuditedRequest::ClusterChangeNode(request) => change_node(request),
+
         AuditedRequest::TokensCreateToken(request)
         | AuditedRequest::TokensCreateScopedToken(request) => {
             let role = AccessRole::parse_user_role(&request.role).map_or("?", AccessRole::as_str);
@@ -57,6 +58,9 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
                 true => format!("create with role {role}"),
                 false => format!("create with role {role} and scopes {}", scopes.join(", ")),
             };
+            let units = request.units.iter().filter(|unit| config::limits::is_name(unit));
+            let action =
+                units.fold(action, |action, unit| format!("{action}, for the unit {unit}"));
             change_token(&request.name, &action, &request.by)
         }
         AuditedRequest::TokensRevokeToken(request) => {

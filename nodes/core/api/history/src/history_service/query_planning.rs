@@ -43,7 +43,8 @@ pub struct QueryPlanner {
     pub(crate) time_zone: String,
     /// The country whose national numbers the tenant uses.
     pub country: Option<Country>,
-    pub(crate) visibility: Option<HistoryVisibility>,
+    /// What the user may see, or `None` for the whole tenant.
+    pub visibility: Option<HistoryVisibility>,
     pub(crate) now_ms: u64,
 }
 

@@ -59,6 +59,7 @@ fn team_supervisor() -> TenantAccessLevel {
         api_tokens: Default::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),
         cluster_version: version,
+        suspended_tenants: Default::default(),
         tenants: BTreeMap::new(),
     });
 

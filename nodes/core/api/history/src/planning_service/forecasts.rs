@@ -81,9 +81,9 @@ impl Requester {
         self.require_document("Queue", queue)
     }
 
-    /// Several teams can share a queue, so no team's supervisor changes its forecast.
+    /// Several teams can share a queue, so no team's supervisor changes its forecast. Its unit does.
     fn require_change(&self, queue: &str) -> Result<(), Status> {
-        self.access.require_whole_tenant("changing a forecast")?;
+        self.access.require(self.access.owns_queue(queue), "changing a forecast")?;
         self.require_queue(queue)
     }
 }

@@ -1,16 +1,19 @@
 //! Lists a customer's earlier calls and an agent's own calls. Both come from the calls that the
 //! tenant's leader has in memory, so they need no history database.
 
+use std::sync::Arc;
+
 use api_types::number_spellings;
 use auth::AuthenticatedUser;
 use futures::future::join_all;
 use node_api::{
+    access_control::TenantAccessLevel,
     call_summaries::{customer_number, latest_disposition},
     tenant_scope::TenantScope,
 };
 use proto::v1::{
-    CallInfo, Contact, ListCallsRequest, ListRecentCallsRequest, RecentCallList,
-    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, record::Kind,
+    CallInfo, Contact, HiddenContacts, ListCallsRequest, ListRecentCallsRequest, RecentCallList,
+    Record, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, record::Kind,
 };
 use tonic::{Request, Response, Status};
 
@@ -35,8 +38,10 @@ impl DeskService {
         let is_star_code =
             |call: &CallInfo| call.direction == "internal" && call.number.starts_with(['*', '#']);
         let calls = calls.filter(|call| !is_star_code(call)).take(RECENT_CALLS_MAX);
-        let contacts = calls.map(|call| self.contact(tenant, call, &user, Some(&user.name)));
-        Ok(Response::new(RecentCallList { contacts: join_all(contacts).await }))
+        let contacts = calls.map(|call| self.contact(tenant, call, &user, None, Some(&user.name)));
+        Ok(Response::new(RecentCallList {
+            contacts: join_all(contacts).await.into_iter().flatten().collect(),
+        }))
     }
 
     /// Returns the latest inbound and outbound calls with the customer of the call `of`.
@@ -44,7 +49,7 @@ impl DeskService {
         &self,
         tenant: u32,
         of: &CallInfo,
-        user: &AuthenticatedUser,
+        user: &Arc<AuthenticatedUser>,
     ) -> Result<Vec<Contact>, Status> {
         let Some(number) = customer_number(of) else { return Ok(Vec::new()) };
         let country = user.country();
@@ -58,8 +63,20 @@ impl DeskService {
         };
         let mut calls = self.ended_calls(tenant, filter).await?;
         calls.retain(|call| customer_number(call).is_some_and(is_same));
-        calls.truncate(EARLIER_CALLS_MAX);
-        Ok(join_all(calls.into_iter().map(|call| self.contact(tenant, call, user, None))).await)
+
+        let hidden = TenantAccessLevel::of_user(user).hidden_contacts();
+        let mut contacts = Vec::new();
+        for batch in calls.chunks(EARLIER_CALLS_MAX) {
+            let found = batch
+                .iter()
+                .map(|call| self.contact(tenant, call.clone(), user, hidden.as_ref(), None));
+            contacts.extend(join_all(found).await.into_iter().flatten());
+            if contacts.len() >= EARLIER_CALLS_MAX {
+                break;
+            }
+        }
+        contacts.truncate(EARLIER_CALLS_MAX);
+        Ok(contacts)
     }
 
     async fn ended_calls(
@@ -74,22 +91,29 @@ impl DeskService {
         })
     }
 
-    /// Describes an ended call, with the disposition that `author` set, or else the latest one.
+    /// Describes an ended call, with the disposition that `author` set, or else the latest one. Returns
+    /// `None` for another agent's call that is `hidden`.
     async fn contact(
         &self,
         tenant: u32,
         call: CallInfo,
         user: &AuthenticatedUser,
+        hidden: Option<&HiddenContacts>,
         author: Option<&str>,
-    ) -> Contact {
+    ) -> Option<Contact> {
         // If the records cannot be read, the call is shown without its disposition.
         let records = self.querier.call_records(tenant, &call.call).await.unwrap_or_default();
+        if call.agent != user.name
+            && hidden.is_some_and(|hidden| is_hidden(hidden, &call, &records))
+        {
+            return None;
+        }
         let (result, note) = latest_disposition(&records, author);
         let is_placed_by_user = records.iter().any(
             |record| matches!(&record.kind, Some(Kind::Call(cdr)) if cdr.made_by == user.name),
         );
         let is_dialled = call.direction == "outbound" || is_placed_by_user;
-        Contact {
+        Some(Contact {
             agent_title: user.title_of("Agent", &call.agent).to_owned(),
             party: if is_dialled { call.number } else { call.caller },
             call: call.call,
@@ -101,6 +125,20 @@ impl DeskService {
             note,
             direction: call.direction,
             duration_ms: call.age_ms,
-        }
+        })
     }
+}
+
+/// Returns whether a call was in a hidden queue, or had no queue and an agent of a hidden team.
+fn is_hidden(hidden: &HiddenContacts, call: &CallInfo, records: &[Record]) -> bool {
+    let cdr = records.iter().find_map(|record| match &record.kind {
+        Some(Kind::Call(cdr)) => Some(cdr),
+        _ => None,
+    });
+    // Without the CDR, the call's earlier queues are unknown.
+    let Some(cdr) = cdr else { return true };
+    let mut queues = cdr.parts.iter().map(|part| &part.queue).chain([&call.queue]);
+    let mut teams = cdr.parts.iter().map(|part| &part.team).chain([&cdr.team]).chain(&call.team);
+    queues.any(|queue| hidden.queues.contains(queue))
+        || call.queue.is_empty() && teams.any(|team| hidden.teams.contains(team))
 }

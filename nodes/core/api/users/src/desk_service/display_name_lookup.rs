@@ -42,7 +42,9 @@ fn is_visible(
 ) -> bool {
     match document.kind.as_str() {
         "Agent" | "Forwarding" => access.has_agent(&document.name),
-        "Caller" => matches!(user.role, AccessRole::Operator | AccessRole::Admin),
+        "Caller" => {
+            matches!(user.role, AccessRole::Operator | AccessRole::Admin) && !user.is_limited()
+        }
         _ => true,
     }
 }

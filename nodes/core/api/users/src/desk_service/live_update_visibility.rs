@@ -14,8 +14,9 @@ use proto::v1::Channel;
 #[derive(Debug, Clone)]
 pub(super) struct LiveUpdateFilter {
     access: TenantAccessLevel,
-    /// Whether the subscriber is an auditor, who sees only their own state and calls.
-    is_auditor: bool,
+    /// Whether the subscriber sees only their own state and calls, as an auditor does, or a custom role
+    /// without the scope `calls:read`.
+    is_own_only: bool,
     /// Whether the subscriber also receives updates about waiting calls and other agents' calls.
     calls: bool,
     /// Whether the subscriber also receives the queues for chat, SMS and e-mail.
@@ -27,7 +28,10 @@ impl LiveUpdateFilter {
     /// Creates the filter for a role. `user` is the logged-in user, if there is one.
     pub(super) fn new(role: AccessRole, user: Option<Arc<AuthenticatedUser>>, calls: bool) -> Self {
         let access = user.as_ref().map_or(TenantAccessLevel::All, TenantAccessLevel::of_user);
-        Self { access, is_auditor: role == AccessRole::Auditor, calls, text_queues: false, user }
+        let scopes = user.as_ref().map_or(&[][..], |user| user.scopes());
+        let is_own_only =
+            role == AccessRole::Auditor || !token_scopes::Scope::CallsRead.is_granted(scopes);
+        Self { access, is_own_only, calls, text_queues: false, user }
     }
 
     /// Adds the queues for chat, SMS and e-mail, which released clients would take for call queues.
@@ -53,7 +57,7 @@ impl LiveUpdateFilter {
             RowData::Call(_) | RowData::Voicemail(_) if is_wallboard() => false,
             RowData::Agent(agent) if is_own(&agent.name) => true,
             RowData::Call(call) if call.hands.iter().any(|agent| is_own(agent)) => true,
-            _ if self.is_auditor => false,
+            _ if self.is_own_only => false,
             RowData::Agent(_) if matches!(self.access, TenantAccessLevel::Own(_)) => {
                 return Visibility::Colleague;
             }
@@ -68,7 +72,7 @@ impl LiveUpdateFilter {
                     || self.calls && self.access.has_call(agents, &call.queue)
             }
             RowData::Voicemail(voicemail) => {
-                let scopes = self.user.as_ref().map_or(&[][..], |user| user.token_scopes());
+                let scopes = self.user.as_ref().map_or(&[][..], |user| user.scopes());
                 token_scopes::Scope::VoicemailRead.is_granted(scopes)
                     && self.access.has_voicemail(&voicemail.queue, &voicemail.agent)
             }
@@ -91,14 +95,21 @@ impl TabAccess {
 
         // Tabs with the same scope share views, so a scope must never be wider than the filter.
         let scope = match &filter.access {
-            _ if filter.is_auditor => Scope::Teams(Vec::new()),
+            _ if filter.is_own_only => Scope::Teams(Vec::new()),
             TenantAccessLevel::All if user.is_wallboard() => Scope::Wallboard,
             TenantAccessLevel::All => Scope::Tenant,
             TenantAccessLevel::Teams(user) => Scope::Teams(user.supervised_teams().to_vec()),
             TenantAccessLevel::Own(_) => Scope::Agent,
         };
         let queues = user.queues().iter().cloned().collect();
-        Self { filter, viewer: Viewer { name: user.name.clone(), queues, scope } }
+        let owned = user.queues().iter().filter(|queue| filter.access.owns_queue(queue));
+        let viewer = Viewer {
+            name: user.name.clone(),
+            queues,
+            owned_queues: owned.cloned().collect(),
+            scope,
+        };
+        Self { filter, viewer }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use api_types::TenantName;
+use api_types::{TenantName, token_scopes::Scope};
 use auth::password_fingerprint;
 use cluster_version::Feature;
 use futures::future::join_all;
@@ -12,6 +12,7 @@ use node::{
     grpc_metadata::call_with_timeout,
 };
 use node_api::{
+    access_control::TenantAccessLevel,
     feature_gates::{VersionedFeature, require_cluster_feature},
     grpc_errors::{not_found_status, rejection_status},
     tenant_scope::TenantScope,
@@ -57,9 +58,9 @@ impl DeskService {
         self,
         request: Request<SetPasswordRequest>,
     ) -> Result<Response<SetPasswordReply>, Status> {
-        let (scope, role) = (TenantScope::of(&request)?, caller_role(&request));
+        let role = caller_role(&request);
+        let user = self.managed_user(&request, &request.get_ref().name).await?;
         let SetPasswordRequest { name, password, clear } = request.into_inner();
-        let user = self.user_in_scope(&scope, &name).await?;
         let hash = match (clear, password.is_empty()) {
             (false, _) => self.authenticator.hash_new_password(&user, &password).await?,
             (true, true) => String::new(),
@@ -85,7 +86,13 @@ impl DeskService {
         let name = match request.get_ref().name.as_str() {
             "" => logged_in(&request)?.name.clone(),
             name if matches!(caller_role(&request), AccessRole::Operator | AccessRole::Admin) => {
-                self.user_in_scope(&TenantScope::of(&request)?, name).await?;
+                let action = "see which passwords another user has";
+                node::rbac::require_scopes(
+                    node::rbac::scopes_of(&request),
+                    &[Scope::UsersRead],
+                    action,
+                )?;
+                self.managed_user(&request, name).await?;
                 name.to_owned()
             }
             _ => {
@@ -122,6 +129,16 @@ impl DeskService {
             sleep(POLL_INTERVAL).await;
         }
         Ok(AwaitPasswordReply {})
+    }
+
+    /// Returns the document of a user whose account the client's tenant and units let it manage.
+    pub(crate) async fn managed_user<T: Sync>(
+        &self,
+        request: &Request<T>,
+        name: &str,
+    ) -> Result<Document, Status> {
+        let user = self.user_in_scope(&TenantScope::of(request)?, name).await?;
+        TenantAccessLevel::of(request).require_account(&user).map(|()| user)
     }
 
     /// Returns the document of an agent whom the client may see. It asks the leader, because the

@@ -34,6 +34,12 @@ impl DeskService {
                 "until_ms must be within the next 24 hours; choose another expiry time for the notice",
             ));
         }
+        // A notice without teams would be for everybody.
+        if user.is_limited() && user.supervised_teams().is_empty() {
+            return Err(Status::failed_precondition(
+                "you supervise no team that could see a notice",
+            ));
+        }
         let notice = Notice {
             tenant: user.tenant.wire_name().to_owned(),
             by: user.name.clone(),

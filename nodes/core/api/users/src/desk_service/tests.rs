@@ -108,6 +108,7 @@ fn logged_in(name: &str) -> Arc<AuthenticatedUser> {
         api_tokens: auth::ApiTokenStore::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),
         cluster_version: acd::LATEST_VERSION,
+        suspended_tenants: Default::default(),
         tenants: BTreeMap::new(),
     });
     Arc::new(authenticator.log_in_as(TenantName::DEFAULT, name, 1).expect("the user must exist").0)

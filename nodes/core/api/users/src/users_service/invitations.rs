@@ -14,7 +14,6 @@ use node_api::{
     cluster_querier::LEADER_TIMEOUT,
     feature_gates::{VersionedFeature, require_cluster_feature},
     grpc_errors::not_loaded_status,
-    tenant_scope::TenantScope,
 };
 use proto::v1::{
     CreatePasswordLink, Document, Invitation, InvitationDelivery, InviteUserRequest,
@@ -35,12 +34,12 @@ impl UsersService {
     ) -> Result<Invitation, Status> {
         let feature = VersionedFeature("an invitation", Feature::UserAccounts);
         require_cluster_feature(self.shards(), feature).await?;
-        let scope = TenantScope::of(&request)?;
         let by_operator = caller_role(&request) == AccessRole::Operator;
         let client = request.extensions().get::<Arc<AuthenticatedUser>>();
-        let is_api_token = client.is_some_and(|client| client.is_api_token());
+        // A link would outlive an API token, and would reach beyond the scopes of a custom role.
+        let gets_no_link = client.is_some_and(|it| it.is_api_token() || !it.scopes().is_empty());
+        let user = self.desk.managed_user(&request, &request.get_ref().name).await?;
         let InviteUserRequest { name, link_only } = request.into_inner();
-        let user = self.desk.user_in_scope(&scope, &name).await?;
         let documents = self.local_documents().await?;
         let (email, public_url) = (email_of(&user), documents.public_url_of(&user.tenant));
 
@@ -53,9 +52,12 @@ impl UsersService {
         };
         let sends_email = delivery == InvitationDelivery::Sent;
         let mut error = obstacle(delivery).to_owned();
-        // A link would outlive the API token that received it.
-        if is_api_token && !sends_email {
-            let why = if link_only { "an API token cannot receive a link" } else { &error };
+        if gets_no_link && !sends_email {
+            let why = if link_only {
+                "an API token cannot receive a link, and neither can a custom role"
+            } else {
+                &error
+            };
             return Err(Status::failed_precondition(format!("nobody was invited: {why}")));
         }
 
@@ -69,7 +71,7 @@ impl UsersService {
         if sends_email && let Err(why) = self.send_link(&documents, &user, &link, false).await {
             (delivery, error) =
                 (InvitationDelivery::Failed, format!("the e-mail was not sent: {why}"));
-            if is_api_token {
+            if gets_no_link {
                 return Err(Status::failed_precondition(error));
             }
         }

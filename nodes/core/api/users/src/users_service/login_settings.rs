@@ -6,13 +6,14 @@ use cluster_version::Feature;
 use mtls::AccessRole;
 use node::{monotonic_clock::now_ms, rbac::requester_name, shard_router::ELECTION_WAIT};
 use node_api::{
+    access_control::TenantAccessLevel,
     feature_gates::{VersionedFeature, require_cluster_feature},
     tenant_scope::TenantScope,
 };
 use proto::v1::{
-    AccessList, GetDocumentsRequest, ListAccessRequest, Provider, ResetTotpRequest, SetSecret,
-    SetSsoSecretRequest, SetTotpSeed, SsoBinding, SsoSecretSet, SsoTestResult, UnlinkSsoRequest,
-    directory_entry::Kind, document,
+    AccessEntry, AccessKind, AccessList, GetDocumentsRequest, ListAccessRequest, Provider,
+    ResetTotpRequest, SetSecret, SetSsoSecretRequest, SetTotpSeed, SsoBinding, SsoSecretSet,
+    SsoTestResult, UnlinkSsoRequest, directory_entry::Kind, document,
 };
 use tokio::task::spawn_blocking;
 use tonic::{Request, Status};
@@ -30,8 +31,18 @@ impl UsersService {
         let users = self.authenticator.current()?;
         let entries =
             spawn_blocking(move || users.access_review(tenant.wire_name(), now_ms())).await;
-        let entries =
+        let mut entries =
             entries.map_err(|_| Status::unavailable("the node is stopping; try another node"))?;
+
+        let access = TenantAccessLevel::of(&request);
+        if !access.units().is_empty() {
+            let has_rights_here =
+                |it: &AccessEntry| it.role_units.iter().any(|unit| access.units().contains(unit));
+            entries.retain(|it| {
+                has_rights_here(it)
+                    || it.kind() == AccessKind::User && access.may_read("Agent", &it.name)
+            });
+        }
         Ok(AccessList { entries })
     }
 
@@ -40,10 +51,9 @@ impl UsersService {
         request: Request<ResetTotpRequest>,
     ) -> Result<(), Status> {
         self.require_identities("an authenticator app").await?;
-        let scope = TenantScope::of(&request)?;
         let by_operator = caller_role(&request) == AccessRole::Operator;
-        let agent = request.into_inner().name;
-        let tenant = self.desk.user_in_scope(&scope, &agent).await?.tenant;
+        let agent = request.get_ref().name.clone();
+        let tenant = self.desk.managed_user(&request, &agent).await?.tenant;
         let reset = SetTotpSeed { tenant, agent, by_operator, ..SetTotpSeed::default() };
         let outcome = self.shards().propose(Kind::SetTotpSeed(reset), ELECTION_WAIT).await?;
         outcome.map_err(|rejection| password_rejection_status(&rejection))

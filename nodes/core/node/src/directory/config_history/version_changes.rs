@@ -16,6 +16,8 @@ const NAMED_DOCUMENTS_MAX: usize = 20;
 pub struct VersionFilter {
     /// The only tenant whose documents are visible, or `None` for all tenants.
     pub tenant: Option<TenantName>,
+    /// The only business units whose documents are visible, or none for all.
+    pub units: Vec<String>,
     /// The time of the oldest visible version.
     pub since_ms: u64,
     /// The client's own filters and limit.
@@ -24,8 +26,9 @@ pub struct VersionFilter {
 
 impl VersionFilter {
     /// Returns whether the client may see a document.
-    pub fn is_visible(&self, document: &Document) -> bool {
+    pub fn is_visible(&self, current: &DocumentStore, document: &Document) -> bool {
         self.tenant.as_ref().is_none_or(|tenant| tenant.wire_name() == document.tenant)
+            && current.access_to(&self.units, document) == config::DocumentAccess::Change
     }
 }
 
@@ -58,7 +61,7 @@ impl ConfigHistory {
                 let next = written.insert(key, before).unwrap_or_else(|| current.get(key));
                 let after = entry.superseded.get(key).map_or(next, Option::as_ref);
                 let [before, after] =
-                    [before, after].map(|it| it.filter(|it| filter.is_visible(it)));
+                    [before, after].map(|it| it.filter(|it| filter.is_visible(current, it)));
                 let (action, document) = match (before, after) {
                     (None, None) => continue,
                     (None, Some(after)) => ("created", after),
@@ -76,7 +79,7 @@ impl ConfigHistory {
 
             let mut version = entry.metadata.clone();
             if filter.tenant.is_some() && visible < version.documents {
-                // The note may describe the changes to other tenants.
+                // The note may describe the changes to other tenants or units.
                 (version.documents, version.note) = (visible, String::new());
             }
             let named = wanted.into_iter().rev().take(NAMED_DOCUMENTS_MAX);

@@ -38,7 +38,7 @@ fn expected_refusal(method: &Method, scope: Scope) -> Option<String> {
         ScopeAccess::AnyToken => None,
         ScopeAccess::AnyOf(any) if any.iter().any(|needed| scope.includes(*needed)) => None,
         ScopeAccess::AnyOf(any) => Some(format!("needs the scope {} ", any[0])),
-        ScopeAccess::UnscopedOnly => Some("use a token without scopes".to_owned()),
+        ScopeAccess::UnscopedOnly => Some("use a token or a role without scopes".to_owned()),
     }
 }
 
