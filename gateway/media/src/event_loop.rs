@@ -21,7 +21,7 @@ use crate::call_capture::{CaptureOutbox, CaptureTarget, CaptureWriter, LegCaptur
 use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_interface::{
-    AudioWatch, EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint,
+    AudioWatch, EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint, SilenceSuppression,
 };
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 use crate::packet_scope::PacketScope;
@@ -123,7 +123,7 @@ pub(crate) enum MediaCommand {
     },
     Resume {
         key: MediaLegId,
-        pauses_silently: bool,
+        suppression: SilenceSuppression,
     },
     Play {
         key: MediaLegId,
@@ -395,9 +395,9 @@ impl MediaEventLoop {
                 let open_leg = self.leg_table.find_open_mut(key);
                 open_leg.map(|(_, it)| it.leg.watcher = AudioWatcher::new(now_ms, watch))
             }
-            MediaCommand::Resume { key, pauses_silently } => {
+            MediaCommand::Resume { key, suppression } => {
                 let open_leg = self.leg_table.find_open_mut(key);
-                open_leg.map(|(_, it)| it.leg.rtp_activity.resume(now_ms, pauses_silently))
+                open_leg.map(|(_, it)| it.leg.resume(now_ms, suppression))
             }
             MediaCommand::Play { key, announcement, missing } => {
                 self.context.counters.add(MediaCounter::PromptsMissing, missing);

@@ -90,7 +90,7 @@ pub use media_error::MediaError;
 pub use media_interface::{
     AudioRating, AudioSources, AudioWatch, Codec, DtmfMode, EgressFilter, InfoDigit, MediaBackend,
     MediaDirection, MediaEvent, MediaEventReceiver, MediaLegId, QualityReport, RtpEndpoint,
-    SdesKeys, WebrtcParameters,
+    SdesKeys, SilenceSuppression, WebrtcParameters,
 };
 pub use media_leg::SHORT_LEG_MS;
 pub use media_plane::{MediaPlane, THREADS_MAX};

@@ -264,11 +264,23 @@ impl std::fmt::Debug for WebrtcParameters {
     }
 }
 
+/// What a remote party has been seen to send while nobody speaks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum SilenceSuppression {
+    /// The party has not suppressed silence so far.
+    #[default]
+    Unseen,
+    /// It sends neither RTP nor RTCP.
+    WithoutRtcp,
+    /// It still sends RTCP.
+    WithRtcp,
+}
+
 /// The media quality statistics of a leg in both directions. Values that are unknown are `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QualityReport {
-    /// True if the party sends neither RTP nor RTCP while nobody speaks.
-    pub pauses_silently: bool,
+    /// What the party sends while nobody speaks.
+    pub silence_suppression: SilenceSuppression,
     /// The number of RTP packets received from the remote party.
     pub packets_received: u64,
     /// The number of incoming RTP packets that were lost.
@@ -393,7 +405,7 @@ pub enum MediaEvent {
         key: MediaLegId,
     },
     /// A leg's audio has been impaired since its last such event, which was at least 15 seconds ago, or
-    /// [`QualityReport::pauses_silently`] has changed.
+    /// [`QualityReport::silence_suppression`] has changed.
     Impaired {
         /// The leg.
         key: MediaLegId,
@@ -469,8 +481,8 @@ pub trait MediaBackend: Send + Sync {
     /// Selects the events about the leg's incoming audio. A media timeout counts from this call.
     fn watch(&self, key: MediaLegId, watch: AudioWatch);
     /// Notes that the party has been sending to another gateway, which reported
-    /// [`QualityReport::pauses_silently`].
-    fn resume(&self, key: MediaLegId, pauses_silently: bool);
+    /// [`QualityReport::silence_suppression`].
+    fn resume(&self, key: MediaLegId, suppression: SilenceSuppression);
     /// Plays the prompts in `parts` once, like an announcement that has no ID. A change of the leg's
     /// sources does not end it.
     fn play(&self, key: MediaLegId, parts: &[String]);

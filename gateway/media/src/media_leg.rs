@@ -13,7 +13,7 @@ use crate::call_capture::LegCapture;
 use crate::capture_events::RtpActivity;
 use crate::dtmf::{DtmfMethod, DtmfReceiver, DtmfSender};
 use crate::media_counters::MediaCounter;
-use crate::media_interface::{Codec, MediaLegId, RtpEndpoint};
+use crate::media_interface::{Codec, MediaLegId, RtpEndpoint, SilenceSuppression};
 use crate::mixer::{AudioOutputMode, LegMixer};
 use crate::outgoing_stream::OutgoingRtpStream;
 use crate::packetizer::Packetizer;
@@ -87,7 +87,7 @@ pub(crate) struct MediaLeg {
     pub(crate) watcher: AudioWatcher,
     /// The earliest time for the next `Impaired` event.
     next_impairment_ms: u64,
-    reported_silent_pauses: bool,
+    reported_suppression: SilenceSuppression,
     pub(crate) pause: LegPause,
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
     /// ends.
@@ -178,7 +178,7 @@ impl MediaLeg {
             rtp_activity: RtpActivity::default(),
             watcher: AudioWatcher::default(),
             next_impairment_ms: 0,
-            reported_silent_pauses: false,
+            reported_suppression: SilenceSuppression::Unseen,
             pause: LegPause::default(),
             last_announcement: None,
             dtmf_receiver: None,

@@ -18,7 +18,7 @@ use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_error::MediaError;
 use crate::media_interface::{
     AudioSources, AudioWatch, EgressFilter, InfoDigit, MediaBackend, MediaEventReceiver,
-    MediaLegId, RtpEndpoint,
+    MediaLegId, RtpEndpoint, SilenceSuppression,
 };
 use crate::media_leg::MediaLeg;
 use crate::mixer::{LEGS_MAX, distinct_other_legs};
@@ -434,8 +434,8 @@ impl MediaBackend for MediaPlane {
         self.shared.send(key, MediaCommand::Watch { key, watch });
     }
 
-    fn resume(&self, key: MediaLegId, pauses_silently: bool) {
-        self.shared.send(key, MediaCommand::Resume { key, pauses_silently });
+    fn resume(&self, key: MediaLegId, suppression: SilenceSuppression) {
+        self.shared.send(key, MediaCommand::Resume { key, suppression });
     }
 
     fn pause(&self, key: MediaLegId, cause: PauseCause, effect: Option<PauseEffect>) {

@@ -1,7 +1,7 @@
 //! The RTCP session of one leg (RFC 3550 6): schedules and writes our reports and reads the remote
 //! party's, and keeps the leg's statistics. The caller supplies the time.
 
-use crate::media_interface::{Codec, QualityReport};
+use crate::media_interface::{Codec, QualityReport, SilenceSuppression};
 use crate::quality::{Conditions, IncomingQuality, OutgoingQuality};
 use crate::reception_stats::RtpReceptionStats;
 use crate::rtcp::{
@@ -229,6 +229,11 @@ impl RtcpSession {
         self.sign_of_life_ms
     }
 
+    /// Notes that the remote party has been sending RTCP to another gateway until now.
+    pub(crate) const fn resume(&mut self, now_ms: u64) {
+        self.sign_of_life_ms = Some(now_ms);
+    }
+
     fn read_block(&mut self, clock: MediaClockReading, block: RtcpReportBlock) {
         // The round-trip time is the report's arrival time minus its LSR and DLSR fields (RFC 3550
         // 6.4.1). Millisecond rounding can make it slightly negative.
@@ -275,7 +280,7 @@ impl RtcpSession {
         let conditions = self.conditions(clock, codec);
         let to_ms = |jitter| jitter / codec.units_per_ms();
         QualityReport {
-            pauses_silently: false,
+            silence_suppression: SilenceSuppression::Unseen,
             packets_received,
             packets_lost,
             jitter_ms: self.reception.jitter().map(to_ms),

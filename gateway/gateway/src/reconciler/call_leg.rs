@@ -61,6 +61,8 @@ pub(super) struct LegDetails {
     /// Set if the end cause alone will not show why the leg was dropped.
     pub(super) drop_cause: v1::DropCause,
     pub(super) media_timeout_ms: u32,
+    /// True from a failover until the party responds. Its media timeout starts only then.
+    pub(super) is_awaited: bool,
     /// What the media plane was last told to watch for.
     pub(super) watch: AudioWatch,
     pub(super) ringback: Ringback,

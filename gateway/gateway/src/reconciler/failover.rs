@@ -159,6 +159,7 @@ impl LegReconciler {
             leg.desired = Some(desired);
         }
 
+        let suppression = takeover.silence_suppression();
         // A leg that was still ringing has no saved dialog. Rebuild its INVITE only to cancel it.
         // That INVITE is never sent, so its SDP names the discard port.
         if let Some(rang) = takeover.rang {
@@ -200,7 +201,7 @@ impl LegReconciler {
                     self.return_unless_reached(now_ms, id);
                 }
                 self.anchor_media(now_ms, key, id, takeover.may_return);
-                self.media.resume(key, takeover.pauses_silently);
+                self.resume_audio_checks(key, suppression);
                 self.set_phone_routes(now_ms, id, routes);
                 self.reachability_deadlines.push_back((now_ms + UNREACHABLE_AFTER_MS, key));
             }
@@ -255,8 +256,12 @@ impl LegReconciler {
     pub(super) fn mark_reachable(&mut self, now_ms: u64, key: MediaLegId) {
         let Some(leg) = self.legs.get_mut(&key) else { return };
         leg.reached = true;
+        let was_awaited = leg.details.as_mut().is_some_and(|it| std::mem::take(&mut it.is_awaited));
         if std::mem::take(&mut leg.unreachable) {
             self.reconcile_bridged_legs(now_ms, key);
+        }
+        if was_awaited {
+            self.watch_audio(key);
         }
     }
 

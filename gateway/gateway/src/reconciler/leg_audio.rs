@@ -2,7 +2,7 @@
 //! and saves the statistics of one whose audio is impaired.
 
 use cluster_version::Feature;
-use media::{AudioRating, AudioWatch, MediaLegId, QualityReport};
+use media::{AudioRating, AudioWatch, MediaLegId, QualityReport, SilenceSuppression};
 use proto::v1::{self, command::Kind, order::LegInstruction};
 
 use super::LegReconciler;
@@ -20,12 +20,25 @@ impl LegReconciler {
         }
     }
 
+    /// Passes on what the previous gateway has seen of a leg that this one has just taken over.
+    pub(super) fn resume_audio_checks(&mut self, key: MediaLegId, seen: v1::SilenceSuppression) {
+        let Some(leg) = self.legs.get_mut(&key) else { return };
+        leg.details.get_or_insert_default().is_awaited = true;
+        let suppression = match seen {
+            v1::SilenceSuppression::Unspecified => SilenceSuppression::Unseen,
+            v1::SilenceSuppression::WithoutRtcp => SilenceSuppression::WithoutRtcp,
+            v1::SilenceSuppression::WithRtcp => SilenceSuppression::WithRtcp,
+        };
+        self.media.resume(key, suppression);
+    }
+
     /// Tells the media plane what to watch for in the leg's current state.
     pub(super) fn watch_audio(&mut self, key: MediaLegId) {
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.port.is_some()) else { return };
         let details = leg.details.get_or_insert_default();
         let watch = match details.media_timeout_ms {
             _ if !leg.answered => AudioWatch::EarlyMedia,
+            _ if details.is_awaited => AudioWatch::Nothing,
             0 => AudioWatch::Nothing,
             timeout_ms => AudioWatch::MediaTimeout { timeout_ms },
         };
@@ -66,12 +79,17 @@ impl LegReconciler {
             return;
         }
 
+        let suppression = match quality.silence_suppression {
+            SilenceSuppression::Unseen => v1::SilenceSuppression::Unspecified,
+            SilenceSuppression::WithoutRtcp => v1::SilenceSuppression::WithoutRtcp,
+            SilenceSuppression::WithRtcp => v1::SilenceSuppression::WithRtcp,
+        };
         let report = v1::ReportLegQuality {
             call: key.call,
             leg: key.leg,
             owner_epoch: leg.owner_epoch,
             quality: Some(self.media_quality(quality)),
-            pauses_silently: quality.pauses_silently,
+            silence_suppression: suppression.into(),
         };
         self.submit(tenant, Kind::ReportLegQuality(report), CommandUrgency::Deferred, None);
     }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::{MediaLeg, SHORT_LEG_MS};
 use crate::audio_watch::Activity;
 use crate::capture_events::RTP_MISSING_MS;
-use crate::media_interface::{MediaEvent, QualityReport};
+use crate::media_interface::{MediaEvent, QualityReport, SilenceSuppression};
 use crate::rtcp_session::MediaClockReading;
 
 /// The least time between two `Impaired` events of a leg. Each becomes an entry in the Raft log.
@@ -14,6 +14,14 @@ const IMPAIRMENT_INTERVAL_MS: u64 = 15_000;
 const RTCP_INTERVAL_MS_MAX: u64 = 8_000;
 
 impl MediaLeg {
+    /// Continues with a party that has been sending to another gateway.
+    pub(crate) fn resume(&mut self, now_ms: u64, suppression: SilenceSuppression) {
+        self.rtp_activity.resume(now_ms, suppression == SilenceSuppression::WithoutRtcp);
+        if suppression == SilenceSuppression::WithRtcp {
+            self.rtcp.resume(now_ms);
+        }
+    }
+
     /// Returns the period up to now in which the remote party's audio has been missing, and counts it.
     /// `has_listener` is true if another leg hears this one.
     pub(crate) fn poll_missing_audio(
@@ -67,21 +75,25 @@ impl MediaLeg {
             return None;
         }
 
-        let has_changed = self.pauses_silently() != self.reported_silent_pauses;
+        let has_changed = self.silence_suppression() != self.reported_suppression;
         if !has_changed && (clock.now_ms < self.next_impairment_ms || !self.rtcp.take_impairment())
         {
             return None;
         }
 
         let quality = self.quality(clock)?;
-        self.reported_silent_pauses = quality.pauses_silently;
+        self.reported_suppression = quality.silence_suppression;
         self.next_impairment_ms = clock.now_ms + IMPAIRMENT_INTERVAL_MS;
         Some(MediaEvent::Impaired { key: self.key, quality })
     }
 
     /// Changes at most twice, because both of its facts are permanent.
-    fn pauses_silently(&self) -> bool {
-        self.rtp_activity.has_suppressed_silence() && self.rtcp.last_sign_of_life_ms().is_none()
+    const fn silence_suppression(&self) -> SilenceSuppression {
+        match (self.rtp_activity.has_suppressed_silence(), self.rtcp.last_sign_of_life_ms()) {
+            (false, _) => SilenceSuppression::Unseen,
+            (true, None) => SilenceSuppression::WithoutRtcp,
+            (true, Some(_)) => SilenceSuppression::WithRtcp,
+        }
     }
 
     /// Returns the leg's statistics. Returns `None` if the leg was never connected, or if it lasted less
@@ -92,8 +104,8 @@ impl MediaLeg {
             return None;
         }
         let codec = self.remote_party.as_ref()?.remote.codec;
-        let pauses_silently = self.pauses_silently();
-        Some(QualityReport { measured_ms, pauses_silently, ..self.rtcp.quality(clock, codec) })
+        let silence_suppression = self.silence_suppression();
+        Some(QualityReport { measured_ms, silence_suppression, ..self.rtcp.quality(clock, codec) })
     }
 
     fn is_sending(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use super::*;
-use crate::media_interface::{MediaDirection, MediaEvent};
+use crate::media_interface::{AudioWatch, MediaDirection, MediaEvent};
 use crate::rtcp::{CNAME_BYTES, RtcpCompoundPacket, RtcpSenderInfo};
 
 const PHONE: SocketAddr =
@@ -19,7 +19,7 @@ struct Pause {
     is_hold: bool,
     is_unheard: bool,
     /// The leg comes from another gateway at second 5, with this report of silent pauses.
-    failover: Option<bool>,
+    failover: Option<SilenceSuppression>,
 }
 
 /// Returns the seconds without audio, and the MOS.
@@ -29,9 +29,9 @@ fn rate(pause: Pause) -> (u64, u16) {
     let clock = |now_ms| MediaClockReading { now_ms, unix_ms: now_ms };
     let mut sequence = 0_u16;
     for now_ms in (0..30_000).step_by(20) {
-        if let Some(pauses_silently) = pause.failover.filter(|_| now_ms == 5_000) {
+        if let Some(suppression) = pause.failover.filter(|_| now_ms == 5_000) {
             leg = MediaLeg::new(leg.key, [1; 12]);
-            leg.rtp_activity.resume(now_ms, pauses_silently);
+            leg.resume(now_ms, suppression);
         }
         let is_paused = (5_000..25_000).contains(&now_ms);
         let direction =
@@ -75,7 +75,7 @@ fn rate(pause: Pause) -> (u64, u16) {
 #[test]
 fn audio_that_stops_lowers_the_mos() {
     let outage = Pause { is_outage: true, ..Pause::default() };
-    let moved = Pause { failover: Some(false), ..outage };
+    let moved = Pause { failover: Some(SilenceSuppression::Unseen), ..outage };
     for pause in [Pause::default(), outage, Pause { sends_rtcp: true, ..outage }, moved] {
         let (seconds, mos_x100) = rate(pause);
         assert!(seconds == 20 && mos_x100 < 250, "{seconds} s, {mos_x100}");
@@ -89,13 +89,39 @@ fn mute_hold_silence_suppression_and_listening_are_no_fault() {
         ("silence suppression", Pause { marks_talk_spurt: true, ..Pause::default() }),
         (
             "mute at a failover",
-            Pause { sends_rtcp: true, failover: Some(false), ..Pause::default() },
+            Pause {
+                sends_rtcp: true,
+                failover: Some(SilenceSuppression::Unseen),
+                ..Pause::default()
+            },
         ),
-        ("pause at a failover", Pause { failover: Some(true), ..Pause::default() }),
+        (
+            "pause at a failover",
+            Pause { failover: Some(SilenceSuppression::WithoutRtcp), ..Pause::default() },
+        ),
         ("hold", Pause { is_hold: true, ..Pause::default() }),
         ("listening", Pause { is_unheard: true, ..Pause::default() }),
     ] {
         let (seconds, mos_x100) = rate(pause);
         assert!(seconds == 0 && mos_x100 > 430, "{name}: {seconds} s, {mos_x100}");
+    }
+}
+
+#[test]
+fn phone_that_dies_in_a_pause_after_a_failover_times_out_if_it_had_sent_rtcp() {
+    for (suppression, is_timed_out) in
+        [(SilenceSuppression::WithRtcp, true), (SilenceSuppression::WithoutRtcp, false)]
+    {
+        let mut leg = MediaLeg::new(MediaLegId { call: 1, leg: 1 }, [1; 12]);
+        leg.connect(0, RtpEndpoint::new(PHONE, Codec::Pcma));
+        leg.resume(0, suppression);
+        leg.watcher = AudioWatcher::new(0, AudioWatch::MediaTimeout { timeout_ms: 10_000 });
+        let comfort_noise =
+            RtpHeader { marker: false, payload_type: 13, sequence: 1, timestamp: 0, ssrc: 1 };
+        let packet = [&comfort_noise.to_bytes()[..], &[60]].concat();
+        let received = leg.receive(1_000, PHONE, &packet);
+        leg.rtp_activity.receive(1_000, received);
+        assert!(leg.rtp_activity.suppresses_silence());
+        assert_eq!(leg.poll_watch(11_000).is_some(), is_timed_out, "{suppression:?}");
     }
 }
