@@ -11,6 +11,9 @@ const SOCKET_MESSAGES = ['ViewList', 'ViewUpdate'];
 /** The responses that the chat widget gets from its own endpoints. */
 const CHAT_MESSAGES = ['ChatReceipt', 'ChatSession', 'ChatUpdate', 'ChatWidgetSettings'];
 
+/** The services that the pages call through the REST API, so that they need only their policies. */
+const REST_SERVICES = ['Tenants'];
+
 /** Returns the services that the desk server lets browsers call. */
 function publicServices() {
   const list = /PUBLIC_SERVICES[^=]*= &?\[([^\]]*)\]/.exec(readFileSync(PROXY_SOURCE, 'utf8'))?.[1];
@@ -48,6 +51,15 @@ function scalarType(field) {
   return field.type.endsWith('64') && isId ? 'number | string' : 'number';
 }
 
+/** Returns a method's line in the table of policies. @param {protobuf.Method} method */
+function policyLine({ parent, name, parsedOptions }) {
+  const options = /** @type {{ '(policy)'?: Record<string, string | string[] | boolean> }[]} */ (parsedOptions ?? []);
+  const valuesOf = (/** @type {string} */ key) => options.flatMap((option) => option['(policy)']?.[key] ?? []);
+  const roles = USER_ROLES.filter((role) => valuesOf('roles').includes(role)).join(' ').toLowerCase();
+  const flags = ['units', 'self_service', 'cluster_wide'].filter((flag) => valuesOf(flag).includes(true));
+  return `  '${parent?.name}/${name}': ['${roles}', '${valuesOf('scopes').join(' ')}', '${flags.join(' ')}'],\n`;
+}
+
 /** Returns the generated files by their names. @returns {Record<string, string>} */
 export function generateApiTypes() {
   const root = parseProtos();
@@ -73,20 +85,18 @@ export function generateApiTypes() {
     return name;
   }
 
-  /** @type {{ unary: string[], streaming: string[], roles: string[] }} */
-  const lines = { unary: [], streaming: [], roles: [] };
+  /** @type {{ unary: string[], streaming: string[] }} */
+  const lines = { unary: [], streaming: [] };
   for (const service of publicServices()) {
     for (const method of root.lookupService(`cordboard.v1.${service}`).methodsArray) {
       const { resolvedRequestType: request, resolvedResponseType: response } = method;
       if (!request || !response) throw new Error(`${method.fullName} has an unknown message type`);
       const path = `'${service}/${method.name}'`;
       lines[method.responseStream ? 'streaming' : 'unary'].push(`  ${path}: [${declare(request)}, ${declare(response)}];\n`);
-      const options = /** @type {{ '(policy)'?: { roles?: string | string[] } }[]} */ (method.parsedOptions ?? []);
-      const roles = options.flatMap((option) => option['(policy)']?.roles ?? []);
-      lines.roles.push(`  ${path}: '${USER_ROLES.filter((role) => roles.includes(role)).join(' ').toLowerCase()}',\n`);
     }
   }
   for (const name of [...SOCKET_MESSAGES, ...CHAT_MESSAGES]) declare(root.lookupType(`cordboard.v1.${name}`));
+  const policies = [...publicServices(), ...REST_SERVICES].flatMap((service) => root.lookupService(`cordboard.v1.${service}`).methodsArray.map(policyLine));
   return {
     'types.ts': [
       HEADER,
@@ -94,6 +104,6 @@ export function generateApiTypes() {
       `/** The request and the streamed message of each server-streaming method. */\nexport interface StreamingMethods {\n${lines.streaming.join('')}}\n`,
       ...[...declarations.keys()].sort().map((name) => `${declarations.get(name)}\n`),
     ].join('\n'),
-    'roles.ts': `${HEADER}\n/** The roles that may call each method. */\nexport const METHOD_ROLES = {\n${lines.roles.join('')}} as const;\n`,
+    'roles.ts': `${HEADER}\n/** The roles, the scopes and the flags in each method's policy. */\nexport const METHOD_POLICIES = {\n${[...new Set(policies)].join('')}} as const;\n`,
   };
 }

@@ -5,7 +5,7 @@ import { scopeLabel } from '../admin/token-scopes.tsx';
 import { asExport, can, rpc } from '../api/client.ts';
 import type { AccessEntry } from '../api/types.ts';
 import { notifyDocumentsChanged } from '../config/documents.ts';
-import { valueLabel } from '../config/labels.ts';
+import { kindLabel, valueLabel } from '../config/labels.ts';
 import { describeError } from '../config/server-errors.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -98,12 +98,13 @@ function select(entries: AccessEntry[], { search, kind, status, role, needsAtten
   return searchRows(entries.filter(matches), SEARCHED_COLUMNS, search);
 }
 
-function roleOf({ role }: AccessEntry): string {
-  return role && valueLabel('role', role);
+function roleOf({ role, custom_role: customRole }: AccessEntry): string {
+  const builtIn = role && valueLabel('role', role);
+  return customRole ? `${customRole} (${builtIn})` : builtIn;
 }
 
-function limitsOf({ supervised_teams: teams, scopes }: AccessEntry): string {
-  return [...teams.map(t.team), ...scopes.map(scopeLabel)].join(', ');
+function limitsOf({ role_units: units = [], supervised_teams: teams, scopes }: AccessEntry): string {
+  return [...units.map((unit) => `${kindLabel('Unit')} ${unit}`), ...teams.map(t.team), ...scopes.map(scopeLabel)].join(', ');
 }
 
 function methodsOf(entry: AccessEntry): string {

@@ -9,8 +9,9 @@ import { t as editorText } from '../config/messages.ts';
 import { offeredFields } from '../config/offered-fields.ts';
 import { NoteInput } from '../config/save-bar.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
-import { fieldsOf, findField } from '../config/schema.ts';
+import { canJoinUnit, fieldsOf, findField } from '../config/schema.ts';
 import { HIDDEN_KEYS } from '../config/structure-editors.tsx';
+import { useHasUnits } from '../config/unit-field.tsx';
 import { validateFields } from '../config/validation.ts';
 import { isWithin } from '../config/values.ts';
 import { AppContext, useApp, type App } from '../shell/app-context.ts';
@@ -22,7 +23,7 @@ import { Field, Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
 import { inBatches, withChange, type BulkChange } from './bulk-changes.ts';
 import { t } from './messages.ts';
-import { confirmOwnRoleChange } from './own-account.ts';
+import { ROLE_KEYS, confirmOwnRoleChange } from './own-account.ts';
 
 /** Resolves to whether the change was saved. */
 export async function showBulkEditDialog(app: App, kind: string, names: string[], includesOwnAccount: boolean): Promise<boolean> {
@@ -72,7 +73,8 @@ function BulkEditDialog({ kind, names, includesOwnAccount, onClose }: BulkEditDi
   const [note, setNote] = useState('');
   const [state, setState] = useState<{ isBusy?: boolean, isChecked?: boolean, reply?: ApplyReply, error?: string, savedCount?: number }>({});
   useUnsavedChanges(change.value !== undefined);
-  const offered = offeredFields(fieldsOf(kind), useApp().session);
+  const unitField = useHasUnits(canJoinUnit(kind)) ? findField('common-fields', 'unit') : undefined;
+  const offered = [...offeredFields(fieldsOf(kind), useApp().session), ...unitField ? [unitField] : []];
   const fields = offered.filter(({ key }) => ![...HIDDEN_KEYS, 'password'].includes(key)).map((field) => [field.key, fieldLabel(field)] as const);
   const hasEntries = (key: string): boolean => ['list', 'mapping'].includes(findField(kind, key)?.value.type ?? '');
   const errors = new Map([...validateFields(kind, { [change.key]: change.value })].filter(([path]) => isWithin(path, change.key)));
@@ -83,7 +85,7 @@ function BulkEditDialog({ kind, names, includesOwnAccount, onClose }: BulkEditDi
 
   async function submit(isPreview: boolean): Promise<void> {
     if (errors.size) return setState({ isChecked: true });
-    if (!isPreview && includesOwnAccount && change.key === 'role' && !await confirmOwnRoleChange()) return;
+    if (!isPreview && includesOwnAccount && ROLE_KEYS.includes(change.key) && !await confirmOwnRoleChange()) return;
     setState({ isBusy: true });
     const remaining = new Set(names);
     try {
@@ -114,7 +116,7 @@ function BulkEditDialog({ kind, names, includesOwnAccount, onClose }: BulkEditDi
             <SelectField label={t.operation} value={change.operation} options={[['add', t.add], ['remove', t.remove], ['replace', t.replace]]} onChange={(chosen) => edit({ operation: chosen as BulkChange['operation'] })} />
           )}
         </div>
-        <SchemaFields section={kind} only={[change.key]} value={{ [change.key]: change.value }} errors={state.isChecked ? errors : undefined}
+        <SchemaFields section={change.key === 'unit' ? 'common-fields' : kind} only={[change.key]} value={{ [change.key]: change.value }} errors={state.isChecked ? errors : undefined}
           onChange={(changed) => edit({ value: changed[change.key] })} />
         <NoteInput value={note} onChange={setNote} />
         {state.reply && <ChangeList reply={state.reply} />}

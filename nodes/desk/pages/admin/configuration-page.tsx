@@ -14,10 +14,11 @@ import { t } from './messages.ts';
 import { isPageOffered } from './offered-pages.ts';
 import { PromptForm } from './prompt-form.tsx';
 import { RetentionPage } from './retention-page.tsx';
+import { RoleForm } from './role-form.tsx';
 import { GroupForm } from './scim-documents.tsx';
 import { ScimPage } from './scim-page.tsx';
 import { SmsProviderForm } from './sms-provider-form.tsx';
-import { TenantForm } from './tenant-form.tsx';
+import { TenantsPage } from './tenant-form.tsx';
 import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
 import { TokensPage } from './tokens-page.tsx';
 import { TrunkForm } from './trunk-form.tsx';
@@ -34,7 +35,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
     { id: 'prompts', kind: 'Prompt', Form: PromptForm }, { id: 'callers', kind: 'Caller' }, { id: 'regions', kind: 'Region' }, { id: 'destinations', kind: 'Destination' },
   ]],
   [groupTitles.agents, [
-    { id: 'teams', kind: 'Team' }, { id: 'groups', kind: 'Group', Form: GroupForm }, { id: 'skills', kind: 'Skill' },
+    { id: 'teams', kind: 'Team' }, { id: 'routing-profiles', kind: 'RoutingProfile' }, { id: 'groups', kind: 'Group', Form: GroupForm }, { id: 'skills', kind: 'Skill' },
     { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' }, { id: 'sites', kind: 'Site' },
   ]],
   [groupTitles.quality, [
@@ -48,7 +49,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   ]],
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
-    { id: 'tenants', kind: 'Tenant', Form: TenantForm },
+    { id: 'units', kind: 'Unit' }, { id: 'roles', kind: 'Role', Form: RoleForm }, { id: 'tenants', View: TenantsPage },
     { id: 'login', View: LoginPage }, { id: 'scim', View: ScimPage }, { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
   ]],
 ];
@@ -61,7 +62,7 @@ export default function ConfigurationPage(): VNode {
   const otherSection = OTHER_SECTIONS.get(id);
   const redirect = otherSection && routeTo([otherSection, ...rest]);
   useLayoutEffect(() => { if (redirect) replaceRoute(redirect); }, [redirect]);
-  const groups = GROUPS.map(([title, pages]) => ({ title, pages: pages.filter((page) => isPageOffered(page.id, session)) }));
+  const groups = GROUPS.map(([title, pages]) => ({ title, pages: pages.filter((page) => isPageOffered(page.id, session)) })).filter(({ pages }) => pages.length > 0);
   const current = groups.flatMap(({ pages }) => pages).find((page) => page.id === id);
   const navigation = (
     <nav class={current ? 'admin-navigation' : 'admin-overview'} aria-label={t.configuration}>

@@ -1,12 +1,15 @@
 // The page that adds or edits one document.
 import type { ComponentChildren, VNode } from 'preact';
+import { can } from '../api/client.ts';
 import { derivedName } from '../config/derived-identifiers.ts';
 import { useDocumentEditor, type DocumentEditor, type EditorOptions } from '../config/document-editor.tsx';
 import { loadDocument } from '../config/documents.ts';
 import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
 import { AdvancedOption, IdentifierInput } from '../config/identifier-field.tsx';
 import { fieldHelp, fieldLabel, kindLabel } from '../config/labels.ts';
+import { canChange } from '../config/permissions.ts';
 import { findField, kindSchema } from '../config/schema.ts';
+import { UnitField } from '../config/unit-field.tsx';
 import { withKey, type ConfigMapping } from '../config/values.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -72,6 +75,7 @@ export function IdentityFields({ editor, children }: { editor: DocumentEditor, c
         </InputFrame>
         {isUser && <IdentifierInput {...identifier} label={t.login} help={t.loginHelp(session.tenant)} />}
         {children}
+        <UnitField value={draft} onChange={setDraft} />
         {!isNumber && !isUser && <AdvancedOption path="name"><IdentifierInput {...identifier} {...texts('name')} /></AdvancedOption>}
       </div>
     </ErrorsContext.Provider>
@@ -88,7 +92,8 @@ interface DocumentFrameProps {
 /** The link to the list, the title, and the buttons that copy and delete the document. */
 export function DocumentFrame({ editor, basePath, actions, children }: DocumentFrameProps): VNode {
   const { draft: { kind, name }, stored } = editor;
-  const { path } = kindSchema(editor.query.data?.kind ?? kind);
+  const [{ session }, pageKind] = [useApp(), editor.query.data?.kind ?? kind];
+  const { path } = kindSchema(pageKind);
   const ownAccount = useOwnAccount(kind, [stored?.name]);
   async function remove(): Promise<void> {
     if (!stored || !await confirmAndDelete(stored.kind, [stored.name], ownAccount.isIncluded)) return;
@@ -98,9 +103,11 @@ export function DocumentFrame({ editor, basePath, actions, children }: DocumentF
   const storedActions = stored && (
     <>
       {actions}
-      <Button icon="clock" label={pageTitles.versions} onClick={() => navigate(routeTo(['configuration', 'versions'], { kind: stored.kind, name: stored.name }))} />
-      <Button icon="copy" onClick={() => navigate(routeTo([...basePath, NEW_SEGMENT], { copy: stored.name }))}>{t.duplicate}</Button>
-      <Button icon="trash" variant="danger" onClick={remove}>{common.delete}</Button>
+      {can(session, 'Admin/ListVersions') && (
+        <Button icon="clock" label={pageTitles.versions} onClick={() => navigate(routeTo(['configuration', 'versions'], { kind: stored.kind, name: stored.name }))} />
+      )}
+      {canChange(session, pageKind) && <Button icon="copy" onClick={() => navigate(routeTo([...basePath, NEW_SEGMENT], { copy: stored.name }))}>{t.duplicate}</Button>}
+      {canChange(session, pageKind, stored) && <Button icon="trash" variant="danger" onClick={remove}>{common.delete}</Button>}
     </>
   );
   return (

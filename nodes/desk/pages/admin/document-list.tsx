@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { LIST_PAGE_SIZE, loadDocuments, notifyDocumentsChanged, useDocumentPage, useShortList, type ConfigDocument, type DocumentPage } from '../config/documents.ts';
 import { fieldLabel, kindLabel } from '../config/labels.ts';
+import { canChange } from '../config/permissions.ts';
 import { fieldsOf, kindSchema } from '../config/schema.ts';
 import { useTrunkStateColumn } from '../health/trunk-state.tsx';
 import { labelOf } from '../i18n.ts';
@@ -19,7 +20,7 @@ import { foldForSearch } from '../ui/search-text.ts';
 import { showBulkEditDialog } from './bulk-edit-dialog.tsx';
 import { confirmAndDelete } from './change-dialog.tsx';
 import { NEW_SEGMENT } from './document-form.tsx';
-import { listColumns, type ListColumn } from './list-columns.tsx';
+import { listColumns, useUnitColumn, type ListColumn } from './list-columns.tsx';
 import { t } from './messages.ts';
 import { useOwnAccount } from './own-account.ts';
 import { addLabels, pageSummaries, pageTitles } from './titles.ts';
@@ -34,12 +35,13 @@ const displayNameOf = ({ name, title }: ConfigDocument): string => title ?? name
 
 export function DocumentList({ kind, basePath }: { kind: string, basePath: string[] }): VNode {
   const [query, { path }] = [useShortList(kind, LOCAL_ROWS_MAX), kindSchema(kind)];
+  const mayAdd = canChange(useApp().session, kind);
   return (
     <>
       <div class="page-header">
         <h1>{labelOf(pageTitles, path)}</h1>
-        {IMPORTABLE_KINDS.includes(kind) && <Button icon="upload" onClick={() => showImportDialog(kind).then(notifyDocumentsChanged)}>{t.import}</Button>}
-        <Button icon="plus" variant="primary" onClick={() => navigate(routeTo([...basePath, NEW_SEGMENT]))}>{labelOf(addLabels, path)}</Button>
+        {mayAdd && IMPORTABLE_KINDS.includes(kind) && <Button icon="upload" onClick={() => showImportDialog(kind).then(notifyDocumentsChanged)}>{t.import}</Button>}
+        {mayAdd && <Button icon="plus" variant="primary" onClick={() => navigate(routeTo([...basePath, NEW_SEGMENT]))}>{labelOf(addLabels, path)}</Button>}
       </div>
       <section class="card admin-list">
         <QueryResult query={query}>
@@ -65,6 +67,7 @@ const NO_SELECTION: Selection = { names: new Set(), search: '' };
 
 function useColumns(kind: string, listRoute: string): ListColumn[] {
   const [names, state] = [useNames(), useTrunkStateColumn(kind)];
+  const unit = useUnitColumn(kind, names.of);
   return useMemo((): ListColumn[] => {
     const link = ({ name, going, deactivated }: ConfigDocument, text: string): VNode => (
       <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{text}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}{deactivated && <span class="badge">{users.deactivated}</span>}</>
@@ -78,8 +81,9 @@ function useColumns(kind: string, listRoute: string): ListColumn[] {
       // The server knows no state, so it sorts a long list by name instead.
       ...state ? [{ ...state, key: 'name' }] : [],
       ...listColumns(kind, names.of),
+      ...unit ? [unit] : [],
     ];
-  }, [kind, listRoute, names, state]);
+  }, [kind, listRoute, names, state, unit]);
 }
 
 /** `list` has either all documents or the first page. */
@@ -110,19 +114,21 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
 
   // A change never affects rows that the search hides. Only the server knows which those are in a long list, so a new search clears the selection.
   const ticked = isLocal || selection.search === search ? selection : NO_SELECTION;
-  const selected = isLocal ? localRows.map(nameOf).filter((name) => ticked.names.has(name)) : [...ticked.names];
-  const isAllSelected = Boolean(ticked.isLoading) || (total > 0 && selected.length === total);
+  const isChangeable = (document: ConfigDocument): boolean => canChange(app.session, kind, document);
+  const selectable = localRows.filter(isChangeable).map(nameOf);
+  const selected = isLocal ? selectable.filter((name) => ticked.names.has(name)) : [...ticked.names];
+  const isAllSelected = Boolean(ticked.isLoading) || (selected.length > 0 && selected.length === (isLocal ? selectable.length : total));
   const toggle = (name: string): void => (
     setSelection({ search, names: new Set(ticked.names.has(name) ? [...ticked.names].filter((other) => other !== name) : [...ticked.names, name]) }));
 
   async function toggleAll(): Promise<void> {
     if (isAllSelected) return setSelection(NO_SELECTION);
-    if (isLocal) return setSelection({ search, names: new Set(localRows.map(nameOf)) });
+    if (isLocal) return setSelection({ search, names: new Set(selectable) });
 
     const loading = { search, names: new Set<string>(), isLoading: true };
     setSelection(loading);
     const matches = await withErrorToast(() => loadDocuments(kind, search));
-    setSelection((current) => current === loading ? { search, names: new Set(matches?.documents.map(nameOf)) } : current);
+    setSelection((current) => current === loading ? { search, names: new Set(matches?.documents.filter(isChangeable).map(nameOf)) } : current);
   }
 
   const ownAccount = useOwnAccount(kind, selected);
@@ -135,9 +141,10 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   const isStale = !isLocal && page.request.search !== search;
   const checkboxes: Column<ConfigDocument> = {
     title: t.select,
-    heading: <input type="checkbox" aria-label={t.selectAll} checked={isAllSelected} onChange={toggleAll} />,
-    render: ({ name, title = name }) => (
-      <input type="checkbox" aria-label={`${t.select}: ${kind === 'Number' ? name : title}`} checked={ticked.names.has(name)} disabled={isStale || ticked.isLoading} onChange={() => toggle(name)} />
+    heading: <input type="checkbox" aria-label={t.selectAll} checked={isAllSelected} disabled={isLocal && !selectable.length} onChange={toggleAll} />,
+    render: (row) => (
+      <input type="checkbox" aria-label={`${t.select}: ${kind === 'Number' ? row.name : displayNameOf(row)}`} checked={ticked.names.has(row.name)}
+        disabled={isStale || ticked.isLoading || !isChangeable(row)} onChange={() => toggle(row.name)} />
     ),
   };
   const table = { label: labelOf(pageTitles, kindSchema(kind).path), rowKey: nameOf, columns: [checkboxes, ...columns], emptyText: common.noMatches, pageSize: LIST_PAGE_SIZE };
@@ -150,7 +157,9 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
           <Button icon="edit" onClick={() => showBulkEditDialog(app, kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
         )}
         {selected.length > 0 && kind === 'Agent' && <SelectedUsersActions names={selected} onDone={clearIfDone} />}
-        {selected.length > 0 && <Button icon="trash" variant="danger" onClick={() => confirmAndDelete(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.deleteSelected}</Button>}
+        {selected.length > 0 && kind !== 'Tenant' && (
+          <Button icon="trash" variant="danger" onClick={() => confirmAndDelete(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.deleteSelected}</Button>
+        )}
       </div>
       {pageQuery.error && <QueryResult query={pageQuery}>{() => null}</QueryResult>}
       {isLocal

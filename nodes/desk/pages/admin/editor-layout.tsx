@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { SaveBar, YamlView, type DocumentEditor } from '../config/document-editor.tsx';
 import { offeredFields } from '../config/offered-fields.ts';
+import { canChange } from '../config/permissions.ts';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { fieldsOf, findField } from '../config/schema.ts';
 import { HIDDEN_KEYS } from '../config/structure-editors.tsx';
@@ -26,6 +27,8 @@ export function EditorLayout({ editor, title, actions, children }: EditorLayoutP
   const [prefersYaml, setPrefersYaml] = useState(false);
   // The form cannot show YAML that cannot be parsed, and must not discard it.
   const showsYaml = prefersYaml || Boolean(editor.invalidYaml);
+  const view = showsYaml ? <div class="card"><YamlView editor={editor} /></div> : children;
+  const { session } = useApp();
   return (
     <>
       <div class="page-header">
@@ -41,11 +44,13 @@ export function EditorLayout({ editor, title, actions, children }: EditorLayoutP
         )}
       </div>
       <QueryResult query={editor.query}>
-        {(document) => !document ? <p class="warning-box" role="alert">{t.notFound}</p> : (
-          <div class="stack">
-            {showsYaml ? <div class="card"><YamlView editor={editor} /></div> : children}
-            <SaveBar editor={editor} />
-          </div>
+        {(document) => !document ? <p class="warning-box" role="alert">{t.notFound}</p> : canChange(session, document.kind, editor.stored) ? (
+          <div class="stack">{view}<SaveBar editor={editor} /></div>
+        ) : (
+          <fieldset class="stack admin-read-only" disabled>
+            <p class="info-box">{canChange(session, document.kind) && document.kind !== 'Agent' ? t.sharedDocument : t.readOnlyDocument}</p>
+            {view}
+          </fieldset>
         )}
       </QueryResult>
     </>

@@ -15,7 +15,7 @@ export interface FormLayout {
 
 export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Agent: {
-    primary: ['email', 'login_name', 'role', 'team', 'extension', 'leads', 'queues', 'skills'],
+    primary: ['email', 'login_name', 'role', 'custom_role', 'team', 'routing_profile', 'extension', 'role_units', 'leads', 'queues', 'skills'],
     groups: {
       phone: ['password', 'auto_answer', 'phone', 'keep_connected_seconds', 'contact', 'srtp', 'ring_all_contacts', 'capacity', 'site'],
       conversations: ['channels'],
@@ -30,7 +30,7 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
       conversations: ['customer_idle_seconds', 'auto_close_seconds', 'preferred_agent_seconds', 'agent_idle_seconds'],
       waiting: ['music', 'answer', 'while_waiting', 'announcements', 'callback', 'keys'],
       overflow: ['waiting_max', 'wait_seconds_max', 'closing', 'join', 'overflow', 'leave'],
-      desk: ['whisper', 'script', 'script_fields', 'screen_pop', 'dispositions', 'require_disposition', 'wrap_up_max_seconds', 'short_talk_seconds', 'after_talk'],
+      desk: ['whisper', 'script', 'script_fields', 'screen_pop', 'dispositions', 'require_disposition', 'wrap_up_max_seconds', 'short_talk_seconds', 'after_talk', 'customer_history'],
       voicemailAndRecording: ['greeting', 'mail_to', 'recording', 'recording_retention_days', 'recording_minimum_retention_days'],
       missedCalls: ['short_abandon_seconds', 'rona', 'rona_delay_seconds', 'rona_max', 'busy_delay_seconds', 'unreachable_delay_seconds'],
       planning: ['service_level_goal_percent', 'shrinkage_percent', 'occupancy_max_percent', 'patience_seconds'],
@@ -39,6 +39,8 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
     notCopied: ['going'],
   },
   Inbox: { primary: ['type', 'route', 'origins', 'provider', 'chat', 'email'], initial: { type: 'chat', route: {} }, notCopied: ['provider'] },
+  Unit: { notCopied: ['numbers'] },
+  Role: { initial: { base: 'supervisor' } },
   SavedReply: { notCopied: ['shortcut'] },
   Number: { primary: ['route'] },
   Schedule: { primary: ['zone', 'hours', 'dates', 'calendars'], initial: { hours: ['mon-fri 09:00-17:00'] } },

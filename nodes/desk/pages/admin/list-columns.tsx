@@ -1,18 +1,26 @@
 // The columns of each kind's list, after the name.
 import type { ComponentChildren } from 'preact';
-import { fieldLabel, valueLabel, type TitleOf } from '../config/labels.ts';
-import { findField, kindOfNoun } from '../config/schema.ts';
+import { useMemo } from 'preact/hooks';
+import { loadDocuments } from '../config/documents.ts';
+import { fieldLabel, kindLabel, valueLabel, type TitleOf } from '../config/labels.ts';
+import { canJoinUnit, findField, kindOfNoun } from '../config/schema.ts';
+import { useHasUnits } from '../config/unit-field.tsx';
 import { describeValue } from '../config/value-text.ts';
 import { asList, asMapping, asText, isMapping, type ConfigDocument, type ConfigValue } from '../config/values.ts';
 import { routeTo } from '../shell/router.ts';
 import type { Column } from '../ui/data-table.tsx';
+import { useQuery } from '../ui/hooks.ts';
 import { t } from './messages.ts';
+import { scopeLabel } from './token-scopes.tsx';
 
 const CELL_CHARS_MAX = 70;
 
 const COLUMN_KEYS: Record<string, string[]> = {
   Agent: ['role', 'team', 'extension', 'queues', 'skills'],
   Team: ['queues', 'skills'],
+  RoutingProfile: ['queues', 'skills'],
+  Unit: ['numbers'],
+  Role: ['base', 'scopes'],
   Group: ['team', 'priority', 'role'],
   Queue: ['strategy', 'schedule', 'skills', 'channel'],
   Inbox: ['type', 'route', 'origins'],
@@ -50,6 +58,7 @@ const SUMMARIES: Record<string, (value: ConfigValue | undefined, titleOf: TitleO
   sections: (value) => asList(value).map((item) => asText(asMapping(item).text ?? asMapping(item).name)).join(', '),
   text: (value) => isMapping(value) ? Object.values(value).map(asText).join(' / ') : asText(value),
   channel: (value) => valueLabel('channel', asText(value) || 'voice'),
+  scopes: (value) => asList(value).map(asText).map(scopeLabel).join(', '),
   refuse: (value) => value ? t.blocked : '',
 };
 
@@ -63,6 +72,7 @@ export function listColumns(kind: string, titleOf: TitleOf): ListColumn[] {
     const { key } = field;
     // The search covers the whole value, including what the cell cuts off.
     const value = (document: ConfigDocument): string => {
+      if (key === 'role' && document.custom_role) return titleOf('Role', asText(document.custom_role));
       const stored = document[key] ?? field.default;
       return SUMMARIES[key]?.(stored, titleOf) ?? describeValue(field.value, key, stored, titleOf);
     };
@@ -72,4 +82,16 @@ export function listColumns(kind: string, titleOf: TitleOf): ListColumn[] {
     };
     return { key, title: fieldLabel(field), value, render };
   });
+}
+
+/** Returns the column of business units, if the tenant has any and the kind can join one. A user belongs to the unit of their team. */
+export function useUnitColumn(kind: string, titleOf: TitleOf): ListColumn | undefined {
+  const isShown = useHasUnits(canJoinUnit(kind));
+  const needsTeams = isShown && kind === 'Agent';
+  const teams = useQuery(async () => needsTeams ? (await loadDocuments('Team')).documents : [], [needsTeams]).data;
+  return useMemo(() => {
+    const unitOfTeam = new Map(teams?.map(({ name, unit }) => [name, unit]));
+    const value = ({ unit, team }: ConfigDocument): string => titleOf('Unit', asText(unit ?? unitOfTeam.get(asText(team))));
+    return isShown ? { key: 'unit', title: kindLabel('Unit'), value } : undefined;
+  }, [isShown, teams, titleOf]);
 }

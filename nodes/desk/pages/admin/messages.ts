@@ -46,6 +46,22 @@ export const t = defineMessages({
     (name: string) => `Der Benutzer „${name}“ existiert bereits. Namen dürfen sich nicht nur in der Groß- und Kleinschreibung unterscheiden.`,
     (name: string) => `Пользователь «${name}» уже существует. Имена должны различаться не только регистром букв.`,
   ],
+  readOnlyDocument: [
+    'Your role lets you view these settings, but not change them.',
+    'Mit Ihrer Rolle können Sie diese Einstellungen ansehen, aber nicht ändern.',
+    'Ваша роль позволяет просматривать эти настройки, но не изменять их.',
+  ],
+  sharedDocument: [
+    'All business units share this. You can use or duplicate it, but only an admin of the whole tenant can change it.',
+    'Alle Geschäftsbereiche nutzen dies gemeinsam. Sie können es verwenden oder duplizieren, ändern kann es nur ein Administrator des ganzen Mandanten.',
+    'Это общее для всех подразделений. Вы можете использовать или копировать это, но изменить может только администратор всего арендатора.',
+  ],
+  tokenUnitsHelp: [
+    'If you choose none, the token reaches as far as your own role.',
+    'Ohne Auswahl reicht das Token so weit wie Ihre eigene Rolle.',
+    'Если ничего не выбрать, токен действует там же, где и ваша роль.',
+  ],
+  wholeTenant: ['Whole tenant', 'Ganzer Mandant', 'Весь арендатор'],
   beingDeleted: ['Deleted once empty', 'Wird gelöscht, sobald leer', 'Будет удалена, когда опустеет'],
   blocked: ['Blocked', 'Gesperrt', 'Заблокировано'],
   login: ['Login', 'Login', 'Логин'],

@@ -1,10 +1,24 @@
-// Decides which configuration pages a user's tenant and cluster have.
-import { hasTelephonySettings } from '../api/cluster-version.ts';
+// Decides which configuration pages a user's role, tenant and cluster have.
+import { can, hasWholeRole } from '../api/client.ts';
+import { hasBusinessUnits, hasTelephonySettings } from '../api/cluster-version.ts';
 import type { Session } from '../api/types.ts';
+import { canOpenKind } from '../config/permissions.ts';
+import { kindOfPath } from '../config/schema.ts';
 
 /** `id` is the page's segment in the URL. Pages that concern the whole cluster are only for users of the default tenant. */
 export function isPageOffered(id: string, session: Session): boolean {
-  if (id === 'trunks' || id === 'tenants') return !session.tenant;
-  if (id === 'sites' || id === 'destinations') return hasTelephonySettings(session);
-  return true;
+  // The other pages without a kind edit parts of the Centre document.
+  const isReadable = canOpenKind(session, kindOfPath(id) ?? 'Centre');
+  switch (id) {
+    case 'retention': return can(session, 'Admin/GetDocuments') && can(session, 'Retention/GetRecordingRetention');
+    case 'tokens': return can(session, 'Tokens/ListTokens');
+    case 'yaml': return can(session, 'Admin/Apply');
+    case 'versions': return can(session, 'Admin/ListVersions');
+    case 'webhooks': return can(session, 'Webhooks/ListWebhooks');
+    case 'login': case 'scim': return isReadable && hasWholeRole(session);
+    case 'trunks': case 'tenants': return isReadable && !session.tenant;
+    case 'sites': case 'destinations': return isReadable && hasTelephonySettings(session);
+    case 'units': case 'roles': case 'routing-profiles': return isReadable && hasBusinessUnits(session);
+    default: return isReadable;
+  }
 }

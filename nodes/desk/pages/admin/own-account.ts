@@ -3,6 +3,9 @@ import { useApp } from '../shell/app-context.ts';
 import { confirmAction } from '../ui/dialog.tsx';
 import { t } from './messages.ts';
 
+/** The fields that decide what a user may do. */
+export const ROLE_KEYS = ['role', 'custom_role', 'role_units', 'unit'];
+
 interface OwnAccount {
   /** Whether the documents include the logged-in user's own. */
   isIncluded: boolean;

@@ -6,7 +6,7 @@ import type { ConfigDocument } from '../config/values.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { useNames } from '../ui/names.ts';
 import { DocumentFrame, IdentityFields, usePageEditor, type DocumentFormProps } from './document-form.tsx';
-import { KindFields } from './editor-layout.tsx';
+import { FieldsWithRole } from './role-form.tsx';
 import { t } from './scim-messages.ts';
 
 /** Returns the SCIM record of a stored user or group, which its YAML lacks. It is null if there is none, and undefined while that is unknown. */
@@ -29,12 +29,11 @@ export function ProvisionedUserNotice({ stored }: { stored: ConfigDocument | und
 
 export function GroupForm(props: DocumentFormProps): VNode {
   const editor = usePageEditor(props);
-  const { draft } = editor;
   const record = useScimRecord(editor.stored);
   return (
     <DocumentFrame editor={editor} basePath={props.basePath}>
       {(editor.isNew || record !== undefined) && <p class="info-box">{record ? t.linkedGroup : t.unlinkedGroup}</p>}
-      <KindFields editor={editor} omit={draft.role === 'supervisor' || draft.leads ? [] : ['leads']}><IdentityFields editor={editor} /></KindFields>
+      <FieldsWithRole editor={editor}><IdentityFields editor={editor} /></FieldsWithRole>
     </DocumentFrame>
   );
 }

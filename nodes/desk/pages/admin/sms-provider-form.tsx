@@ -1,7 +1,7 @@
 // An SMS provider's form, followed by the state of its connection.
 import type { VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { rpc } from '../api/client.ts';
+import { can, rpc } from '../api/client.ts';
 import { asMapping, type ConfigDocument } from '../config/values.ts';
 import { defineMessages, labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -46,7 +46,7 @@ export function SmsProviderForm(props: DocumentFormProps): VNode {
       <DocumentFrame editor={editor} basePath={props.basePath}>
         <KindFields editor={editor} omit={unused.length === 1 ? unused : []}><IdentityFields editor={editor} /></KindFields>
       </DocumentFrame>
-      {stored && <ProviderStatus provider={stored} />}
+      {stored && can(session, 'Sms/ListSmsProviders') && <ProviderStatus provider={stored} />}
     </>
   );
 }

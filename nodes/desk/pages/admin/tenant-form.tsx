@@ -1,6 +1,8 @@
 // The form of a tenant. A new tenant gets its first admin in the same change, because nobody can add users to another tenant later.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { can } from '../api/client.ts';
+import { hasBusinessUnits } from '../api/cluster-version.ts';
 import { derivedName, withIdentifiers } from '../config/derived-identifiers.ts';
 import { loadDocument, type ConfigDocument } from '../config/documents.ts';
 import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
@@ -9,11 +11,16 @@ import { t as editorText } from '../config/messages.ts';
 import { validateDocument } from '../config/validation.ts';
 import { defineMessages } from '../i18n.ts';
 import { passwordProblem } from '../passwords/login-passwords.ts';
-import { routeTo } from '../shell/router.ts';
+import { useApp } from '../shell/app-context.ts';
+import { routeTo, useRoute } from '../shell/router.ts';
+import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
+import { common } from '../ui/messages.ts';
 import { IdentityFields, usePageEditor, type DocumentFormProps } from './document-form.tsx';
+import { DocumentPages } from './document-pages.tsx';
 import { EditorLayout, KindFields } from './editor-layout.tsx';
 import { t as admin } from './messages.ts';
+import { DeletionTable, TenantDeletions, confirmTenantDeletion, useTenantDeletions } from './tenant-deletion.tsx';
 import { addLabels, pageTitles } from './titles.ts';
 
 const t = defineMessages({
@@ -25,9 +32,9 @@ const t = defineMessages({
     'Передайте пароль безопасным способом и попросите администратора сменить его после первого входа.',
   ],
   isolation: [
-    'You cannot see or change a tenant’s users, settings and calls after it has been created. A tenant cannot be deleted.',
-    'Nach dem Anlegen können Sie Benutzer, Einstellungen und Anrufe eines Mandanten weder sehen noch ändern. Ein Mandant lässt sich nicht löschen.',
-    'После создания арендатора вы не сможете видеть и менять его пользователей, настройки и звонки. Удалить арендатора нельзя.',
+    'You cannot see or change a tenant’s users, settings and calls after it has been created.',
+    'Nach dem Anlegen können Sie Benutzer, Einstellungen und Anrufe eines Mandanten weder sehen noch ändern.',
+    'После создания арендатора вы не сможете видеть и менять его пользователей, настройки и звонки.',
   ],
   created: [
     (login: string) => `The tenant was created. Its administrator logs in as “${login}”.`,
@@ -36,9 +43,17 @@ const t = defineMessages({
   ],
 });
 
+const BASE_PATH = ['configuration', 'tenants'];
 const NEW_ADMIN = { kind: 'Agent', name: '', title: '', role: 'admin', password: '' };
 
-export function TenantForm(props: DocumentFormProps): VNode {
+/** The list of tenants with their deletions, and the form of each. */
+export function TenantsPage(): VNode {
+  const isList = useRoute().path.length === BASE_PATH.length;
+  return <><DocumentPages kind="Tenant" basePath={BASE_PATH} Form={TenantForm} />{isList && <TenantDeletions />}</>;
+}
+
+function TenantForm(props: DocumentFormProps): VNode {
+  const [{ session }, deletions] = [useApp(), useTenantDeletions()];
   const [user, setUser] = useState(NEW_ADMIN);
   const [createdLogin, setCreatedLogin] = useState('');
   const needsAdmin = !props.name && !createdLogin;
@@ -56,10 +71,16 @@ export function TenantForm(props: DocumentFormProps): VNode {
     onSaved: ({ name }) => setCreatedLogin(`${firstAdmin.name}@${name}`),
   });
 
+  const { stored } = editor;
+  const deletion = deletions.data?.find(({ name }) => name === stored?.name);
+  const mayDelete = stored && !deletion && hasBusinessUnits(session) && can(session, 'Tenants/DeleteTenant');
+  const deleteButton = mayDelete && <Button icon="trash" variant="danger" onClick={() => confirmTenantDeletion(stored.name).then(deletions.reload)}>{common.delete}</Button>;
+
   return (
     <>
       <a class="admin-back" href={routeTo(props.basePath)}><Icon name="left" />{pageTitles.tenants}</a>
-      <EditorLayout editor={editor} title={editor.stored ? editor.stored.title ?? editor.stored.name : addLabels.tenants}>
+      <EditorLayout editor={editor} title={stored ? stored.title ?? stored.name : addLabels.tenants} actions={deleteButton}>
+        {deletion && <DeletionTable deletions={[deletion]} onChanged={deletions.reload} />}
         <p class="info-box" role="status">{createdLogin ? t.created(createdLogin) : t.isolation}</p>
         <KindFields editor={editor}><IdentityFields editor={editor} /></KindFields>
         {needsAdmin && (

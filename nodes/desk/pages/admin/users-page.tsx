@@ -1,11 +1,12 @@
 // The Users section: Agent documents, and the login passwords that are stored outside them.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { ApiError, can, rpc } from '../api/client.ts';
+import { ApiError, can, hasScope, rpc } from '../api/client.ts';
 import type { DocumentEditor } from '../config/document-editor.tsx';
-import { loadDocuments } from '../config/documents.ts';
+import { loadDocuments, useDocumentPage } from '../config/documents.ts';
 import { InputFrame } from '../config/editor-parts.tsx';
-import { asText, type ConfigDocument } from '../config/values.ts';
+import { canChange } from '../config/permissions.ts';
+import { asText, isEqual, type ConfigDocument } from '../config/values.ts';
 import { inviteUsers } from '../passwords/invitations.tsx';
 import { passwordProblem, setLoginPassword } from '../passwords/login-passwords.ts';
 import { showResetPasswordDialog } from '../passwords/password-dialogs.tsx';
@@ -19,9 +20,9 @@ import { useQuery } from '../ui/hooks.ts';
 import { MenuButton } from '../ui/menu.tsx';
 import { DocumentFrame, IdentityFields, usePageEditor, type DocumentFormProps } from './document-form.tsx';
 import { DocumentPages } from './document-pages.tsx';
-import { KindFields } from './editor-layout.tsx';
 import { t } from './messages.ts';
-import { confirmOwnRoleChange, useOwnAccount } from './own-account.ts';
+import { ROLE_KEYS, confirmOwnRoleChange, useOwnAccount } from './own-account.ts';
+import { FieldsWithRole } from './role-form.tsx';
 import { ProvisionedUserNotice } from './scim-documents.tsx';
 import { changeUserStatus } from './user-actions.tsx';
 import { t as users } from './user-messages.ts';
@@ -44,11 +45,11 @@ async function findSimilarName(name: string): Promise<string | undefined> {
 /** Returns the buttons and the notice about a stored user's account. The buttons act on what is stored, so they wait until the form is saved. */
 function useAccount({ stored, isDirty, query }: DocumentEditor): { actions?: VNode, notice?: VNode } {
   const { session } = useApp();
-  const status = useQuery(async () => stored && rpc('Desk/GetPasswordStatus', { name: stored.name }), [stored]);
+  const status = useQuery(async () => stored && hasScope(session, 'users:read') ? rpc('Desk/GetPasswordStatus', { name: stored.name }) : undefined, [stored]);
   if (!stored) return {};
 
   const { name, title, deactivated } = stored;
-  const mayManage = session.role === 'admin' || !PROTECTED_ROLES.includes(asText(stored.role));
+  const mayManage = canChange(session, 'Agent', stored) && (session.role === 'admin' || !PROTECTED_ROLES.includes(asText(stored.role)));
   const changeStatus = (): Promise<void> => changeUserStatus([name], !deactivated).then((isDone) => { if (isDone) query.reload(); });
   if (deactivated) {
     return {
@@ -69,20 +70,24 @@ function useAccount({ stored, isDirty, query }: DocumentEditor): { actions?: VNo
     Boolean(status.data?.has_sso_account) && can(session, 'Users/UnlinkSso') && {
       label: users.unlinkSso, onSelect: () => reset('Users/UnlinkSso', users.unlinkSso, users.unlinkSsoEffect, users.ssoUnlinked),
     },
-    Boolean(status.data?.totp_enrolled_at_ms) && { label: users.resetTotp, onSelect: () => reset('Users/ResetTotp', users.resetTotp, users.resetTotpEffect, users.totpReset) },
+    Boolean(status.data?.totp_enrolled_at_ms) && can(session, 'Users/ResetTotp') && {
+      label: users.resetTotp, onSelect: () => reset('Users/ResetTotp', users.resetTotp, users.resetTotpEffect, users.totpReset),
+    },
     name !== session.name && { label: users.deactivate, danger: true, onSelect: changeStatus },
   ];
   const { link_expires_at_ms: expiryMs = 0, login_password_set_at_ms: passwordSetMs = 0 } = status.data ?? {};
   const linkText = expiryMs > Date.now() ? users.linkValidUntil(formatDateTime(expiryMs)) : expiryMs > 0 && !passwordSetMs && users.linkExpired;
+  const resetButton = can(session, 'Desk/SetPassword') && <Button icon="lock" onClick={() => showResetPasswordDialog(name)}>{t.resetPassword}</Button>;
   return {
     actions: mayManage
-      ? <><MenuButton icon="people" disabled={isDirty} items={() => items}>{users.account}</MenuButton><Button icon="lock" onClick={() => showResetPasswordDialog(name)}>{t.resetPassword}</Button></>
+      ? <><MenuButton icon="people" disabled={isDirty} items={() => items}>{users.account}</MenuButton>{resetButton}</>
       : undefined,
     notice: linkText ? <p class="info-box">{linkText}</p> : undefined,
   };
 }
 
 function UserForm(props: DocumentFormProps): VNode {
+  const { session } = useApp();
   const ownAccount = useOwnAccount(props.kind, [props.name]);
   const [password, setPassword] = useState('');
   // By default, a user who gets an e-mail address and no password is invited.
@@ -96,7 +101,7 @@ function UserForm(props: DocumentFormProps): VNode {
       const similar = !props.name && await findSimilarName(asText(name));
       return new Map(similar ? [['name', t.nameDiffersInCase(similar)]] : []);
     },
-    confirmSave: async (changed, before) => !ownAccount.isIncluded || changed.role === before.role || confirmOwnRoleChange(),
+    confirmSave: async (changed, before) => !ownAccount.isIncluded || ROLE_KEYS.every((key) => isEqual(changed[key], before[key])) || confirmOwnRoleChange(),
     async onSaved(saved, reply) {
       const { name, title } = saved;
       if (props.name) return ownAccount.onChanged();
@@ -113,20 +118,21 @@ function UserForm(props: DocumentFormProps): VNode {
   });
   const { draft } = editor;
   const account = useAccount(editor);
+  const hasProfiles = Boolean(useDocumentPage('RoutingProfile', { search: '' }).data?.total);
   const saveOnEnter = (event: KeyboardEvent): void => { if (event.key === 'Enter') void editor.save(); };
   return (
     <DocumentFrame editor={editor} basePath={props.basePath} actions={account.actions}>
       {account.notice}
       <ProvisionedUserNotice stored={editor.stored} />
-      <KindFields editor={editor} omit={draft.role === 'supervisor' || draft.leads ? [] : ['leads']}>
+      <FieldsWithRole editor={editor} omit={hasProfiles || draft.routing_profile ? [] : ['routing_profile']}>
         <IdentityFields editor={editor}>
-          {editor.isNew && (
+          {editor.isNew && can(session, 'Desk/SetPassword') && (
             <InputFrame label={t.password} help={t.passwordHelp} path={LOGIN_PASSWORD}>
               {(attributes) => <input {...attributes} type="password" autocomplete="new-password" value={password} onInput={(event) => setPassword(event.currentTarget.value)} onKeyDown={saveOnEnter} />}
             </InputFrame>
           )}
         </IdentityFields>
-      </KindFields>
+      </FieldsWithRole>
       {editor.isNew && !password && (
         <label class="checkbox"><input type="checkbox" checked={invites(draft)} onChange={() => setWantsInvitation(!invites(draft))} />{users.inviteOnSave}</label>
       )}

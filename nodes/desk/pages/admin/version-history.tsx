@@ -1,7 +1,7 @@
 // The versions of the configuration, with what each changed, their differences and rollback.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { rpc } from '../api/client.ts';
+import { can, rpc } from '../api/client.ts';
 import type { ApplyReply, ConfigVersion, VersionChange } from '../api/types.ts';
 import { notifyDocumentsChanged } from '../config/documents.ts';
 import { kindLabel } from '../config/labels.ts';
@@ -70,8 +70,7 @@ export function VersionHistory(): VNode {
     return [
       hasPrevious && { label: t.showChanges, onSelect: () => showChanges(version) },
       !isCurrent(version) && { label: t.changesSince, onSelect: () => showChangeDialog({ title: `${t.changesSince}: ${number}`, preview: () => compare(number, 0) }) },
-      // A rollback covers all tenants.
-      !isCurrent(version) && !session.tenant && { label: t.restore, danger: true, onSelect: () => restore(number) },
+      !isCurrent(version) && can(session, 'Admin/RestoreVersion') && { label: t.restore, danger: true, onSelect: () => restore(number) },
     ];
   }
 

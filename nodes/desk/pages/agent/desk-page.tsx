@@ -61,7 +61,7 @@ function Desk(): VNode {
         {agent && <StatusCard agent={agent} campaignStage={campaignStage} canBecomeReady={canBecomeReady} />}
         <PhoneStatus />
         {agent && <MyQueues agent={agent} canPickUp={canPickUp} />}
-        {agent && servesCalls(agent) && <TodayCard agent={agent} />}
+        {agent && servesCalls(agent) && can(session, 'Admin/GetStats') && <TodayCard agent={agent} />}
         {can(session, 'Agents/SetMobileForwarding') && <ForwardingCard />}
       </div>
       <div class="stack">

@@ -1,5 +1,5 @@
 // The client for the desk's API, which calls gRPC methods by name with JSON bodies, and for the REST API.
-import { METHOD_ROLES } from './roles.ts';
+import { METHOD_POLICIES } from './roles.ts';
 import type { Methods, Session, StreamingMethods } from './types.ts';
 
 /** A request, in which every field may be omitted. */
@@ -41,8 +41,27 @@ export function asExport<T>(start: () => Promise<T>): Promise<T> {
 }
 
 /** Returns whether the user's role may call a method. The nodes make the actual decision; this only hides what would be refused. */
-export function can(session: Session, method: keyof typeof METHOD_ROLES): boolean {
-  return METHOD_ROLES[method].split(' ').includes(session.role);
+export function can(session: Session, method: keyof typeof METHOD_POLICIES): boolean {
+  const [roles, scopes, flags] = METHOD_POLICIES[method];
+  return roles.split(' ').includes(session.role)
+    && (flags.includes('self_service') || scopes.split(' ').some((scope) => hasScope(session, scope)))
+    && (flags.includes('units') || !roleUnits(session).length)
+    && !(flags.includes('cluster_wide') && session.tenant);
+}
+
+/** Returns whether the user has a scope, such as `calls:read`, which `calls` includes. A user without a custom role has all. */
+export function hasScope({ scopes = [] }: Partial<Session>, scope: string): boolean {
+  return !scopes.length || scopes.some((own) => own !== '' && (own === scope || `${own}:read` === scope));
+}
+
+/** Returns the business units to which the user's role is limited. A desk server of the previous release omits the list. */
+export function roleUnits(session: Partial<Session>): string[] {
+  return session.role_units ?? [];
+}
+
+/** Returns whether the user's role is limited neither to business units nor by a custom role. */
+export function hasWholeRole(session: Partial<Session>): boolean {
+  return !roleUnits(session).length && !session.scopes?.length;
 }
 
 /** Opens a WebSocket for live updates. */

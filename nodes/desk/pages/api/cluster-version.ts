@@ -25,6 +25,11 @@ export function hasTelephonySettings(session: Session): boolean {
   return session.cluster_version >= 16;
 }
 
+/** Returns whether the cluster has business units, custom roles and routing profiles, and can delete tenants. All need cluster version 16. */
+export function hasBusinessUnits(session: Session): boolean {
+  return session.cluster_version >= 16;
+}
+
 /** Returns whether the cluster has login policies, authenticator apps and the access review. All need cluster version 16. */
 export function hasLoginPolicies(session: Session): boolean {
   return session.cluster_version >= 16;

@@ -238,6 +238,8 @@ export interface AccessEntry {
   creator_has_left: boolean;
   expires_at_ms: number;
   refused_action: string;
+  role_units: string[];
+  custom_role: string;
 }
 
 export type AccessKind = 'ACCESS_KIND_UNSPECIFIED' | 'ACCESS_KIND_USER' | 'ACCESS_KIND_API_TOKEN' | 'ACCESS_KIND_WALLBOARD_LINK';
@@ -380,6 +382,7 @@ export interface Agent {
   calls_out_max: number;
   minutes_out_max: number;
   team: string;
+  routing_profile: string;
   site: string;
   ignore_groups: boolean;
   scim?: ScimRecord;
@@ -393,6 +396,8 @@ export interface Agent {
   mail_to: string[];
   role: UserRole;
   leads: string[];
+  role_units: string[];
+  custom_role: string;
   login_name: string;
   sso_name: string;
   email: string;
@@ -625,6 +630,7 @@ export interface ApplyRequest {
   prune: boolean;
   remove: number;
   base: number;
+  unit: string;
 }
 
 export interface AssignmentList {
@@ -834,6 +840,7 @@ export interface CallPart {
 
 export interface CallQualityReport {
   rows: CallQualityRow[];
+  next_page_token: string;
 }
 
 export interface CallQualityRow {
@@ -1971,6 +1978,7 @@ export interface CreateTokenRequest {
   expires_at: string;
   requests_per_minute: number;
   by: string;
+  units: string[];
 }
 
 export interface CreatedToken {
@@ -1998,6 +2006,8 @@ export interface CustomerContact {
   note: string;
   subject: string;
 }
+
+export type CustomerHistoryAudience = 'CUSTOMER_HISTORY_AUDIENCE_UNSPECIFIED' | 'CUSTOMER_HISTORY_AUDIENCE_TENANT' | 'CUSTOMER_HISTORY_AUDIENCE_UNIT' | 'CUSTOMER_HISTORY_AUDIENCE_QUEUE';
 
 export interface DataLoss {
   tenant: string;
@@ -2385,9 +2395,14 @@ export interface Document {
   saved_reply?: SavedReply;
   site?: Site;
   destination?: Destination;
+  unit_itself?: Unit;
+  role?: Role;
+  routing_profile?: RoutingProfile;
+  retired_name?: RetiredName;
   tenant: string;
   title: string;
   standard_keys: boolean;
+  unit: string;
 }
 
 export interface DocumentChange {
@@ -2975,7 +2990,10 @@ export interface GetCallQualityReportRequest {
   from: string;
   until: string;
   date: string;
-  limit: number;
+  page_size: number;
+  page_token: string;
+  agent: string;
+  team: string;
 }
 
 export interface GetCallRequest {
@@ -3194,6 +3212,8 @@ export interface Group {
   priority: number;
   role: UserRole;
   leads: string[];
+  role_units: string[];
+  custom_role: string;
   scim?: ScimRecord;
 }
 
@@ -4340,6 +4360,7 @@ export interface Queue {
   tiers: Tier[];
   skills: RequiredSkill[];
   staffing_teams: string[];
+  customer_history: CustomerHistoryAudience;
   ring_max: number;
   ring_one_tier: boolean;
   steps: ProgressiveStep[];
@@ -4781,7 +4802,7 @@ export interface ReportLegQuality {
   leg: number;
   owner_epoch: number;
   quality?: LegMediaQuality;
-  pauses_silently: boolean;
+  silence_suppression: SilenceSuppression;
 }
 
 export interface ReportList {
@@ -4902,6 +4923,11 @@ export interface RetentionRule {
   changed_in_version: number;
 }
 
+export interface RetiredName {
+  name: string;
+  customer_history: CustomerHistoryAudience;
+}
+
 export type RetryAction = 'RETRY_ACTION_UNSPECIFIED' | 'RETRY_ACTION_RETRY' | 'RETRY_ACTION_DONE' | 'RETRY_ACTION_DO_NOT_CALL';
 
 export interface RetryRule {
@@ -4942,10 +4968,22 @@ export interface RevokedToken {
   unconfirmed_nodes: string[];
 }
 
+export interface Role {
+  name: string;
+  base: UserRole;
+  scopes: string[];
+}
+
 export type RonaPolicy = 'RONA_POLICY_UNSPECIFIED' | 'RONA_POLICY_NOT_READY' | 'RONA_POLICY_STAY_READY';
 
 export interface RotateRecordingKeyRequest {
   force: boolean;
+}
+
+export interface RoutingProfile {
+  name: string;
+  queues: Membership[];
+  skills: SkillLevel[];
 }
 
 export interface RtpStatistics {
@@ -5265,6 +5303,8 @@ export interface Session {
   idle_timeout_minutes: number;
   ends_at_ms: number;
   challenge?: TotpChallenge;
+  role_units: string[];
+  scopes: string[];
 }
 
 export type SessionsEnded = { [key: string]: never };
@@ -5415,6 +5455,8 @@ export interface ShiftRow {
   activity: string;
   row: number;
 }
+
+export type SilenceSuppression = 'SILENCE_SUPPRESSION_UNSPECIFIED' | 'SILENCE_SUPPRESSION_WITHOUT_RTCP' | 'SILENCE_SUPPRESSION_WITH_RTCP';
 
 export interface SimulateStaffingRequest {
   queue: string;
@@ -5991,6 +6033,7 @@ export interface TokenInfo {
   created_by: string;
   expires_at_ms: number;
   requests_per_minute: number;
+  units: string[];
 }
 
 export interface TokenList {
@@ -6110,6 +6153,11 @@ export interface TrunkRegistration {
 }
 
 export type TrunkTransfer = 'TRUNK_TRANSFER_UNSPECIFIED' | 'TRUNK_TRANSFER_BRIDGE' | 'TRUNK_TRANSFER_REFER';
+
+export interface Unit {
+  name: string;
+  numbers: string[];
+}
 
 export type UnlinkSsoReply = { [key: string]: never };
 

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { can, rpc } from '../api/client.ts';
 import { valueLabel } from '../config/labels.ts';
+import { canChange } from '../config/permissions.ts';
 import { useApp } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
 import { routeTo } from '../shell/router.ts';
@@ -33,7 +34,7 @@ export function CampaignDetails({ name, tab }: { name: string, tab: string }): V
     '': t.overview,
     ...query.data?.mode !== 'sms' && { compliance: t.compliance },
     ...can(session, 'Campaigns/ListCampaignContacts') && { contacts: t.contacts, attempts: t.attempts },
-    ...can(session, 'Admin/Apply') && { settings: t.settings },
+    ...canChange(session, 'Campaign') && { settings: t.settings },
   });
   const current = tabs.some(([id]) => id === tab) ? tab : '';
   return (

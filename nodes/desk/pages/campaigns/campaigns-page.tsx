@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { NEW_SEGMENT } from '../admin/document-form.tsx';
 import { can } from '../api/client.ts';
+import { canChange } from '../config/permissions.ts';
 import { useApp } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
 import { navigate, routeTo, useRoute } from '../shell/router.ts';
@@ -20,7 +21,7 @@ const REVIEW_SEGMENT = '~possible-opt-outs';
 
 export default function CampaignsPage(): VNode {
   const [{ session }, { path: [, name = '', tab = ''], query }] = [useApp(), useRoute()];
-  const [canConfigure, canSeeDoNotCall] = [can(session, 'Admin/Apply'), can(session, 'Campaigns/ListDoNotCall')];
+  const [canConfigure, canSeeDoNotCall] = [canChange(session, 'Campaign'), can(session, 'Campaigns/ListDoNotCall')];
   if (canConfigure && name === NEW_SEGMENT) return <CampaignForm key={`${name}?${query}`} name={undefined} copyOf={query.get('copy') ?? undefined} />;
   if (canConfigure && tab === 'settings') return <CampaignForm key={name} name={name} />;
   if (name && !name.startsWith('~')) return <CampaignDetails key={name} name={name} tab={tab} />;

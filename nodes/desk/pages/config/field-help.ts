@@ -50,6 +50,61 @@ export const FIELD_HELP: Record<string, Translations> = {
   ],
   'common-fields.title': ['Shown in lists and reports.', 'Erscheint in Listen und Berichten.', 'Показывается в списках и отчётах.'],
   role: ['Determines which pages and actions are available.', 'Bestimmt, welche Seiten und Aktionen verfügbar sind.', 'Определяет доступные страницы и действия.'],
+  'common-fields.unit': [
+    'The unit whose admins can change the document.',
+    'Der Bereich, dessen Administratoren das Dokument ändern können.',
+    'Подразделение, администраторы которого могут изменять документ.',
+  ],
+  'agent.routing_profile': [
+    'The user gets the profile’s queues and skills instead of the team’s.',
+    'Der Benutzer erhält die Warteschlangen und Skills des Profils statt der des Teams.',
+    'Пользователь получает очереди и навыки профиля вместо очередей и навыков команды.',
+  ],
+  'agent.role_units': [
+    'The role applies to these units. If there are none, it applies to the business unit above, or else to the whole tenant.',
+    'Die Rolle gilt für diese Bereiche. Ohne Angabe gilt sie für den Geschäftsbereich oben, sonst für den ganzen Mandanten.',
+    'Роль действует в этих подразделениях. Если их нет, она действует в подразделении выше, а иначе во всём арендаторе.',
+  ],
+  'group.role_units': [
+    'The members have the role for these units. If there are none, they have it for the whole tenant.',
+    'Die Mitglieder haben die Rolle für diese Bereiche. Ohne Angabe haben sie sie für den ganzen Mandanten.',
+    'Участники получают роль в этих подразделениях. Если их нет, роль действует во всём арендаторе.',
+  ],
+  custom_role: [
+    'Replaces the built-in role with a narrower one.',
+    'Ersetzt die integrierte Rolle durch eine engere.',
+    'Заменяет встроенную роль более узкой.',
+  ],
+  'role.base': [
+    'The built-in role that this role narrows. It cannot change while a user or a group has this role.',
+    'Die integrierte Rolle, die diese Rolle einschränkt. Sie lässt sich nicht ändern, solange ein Benutzer oder eine Gruppe diese Rolle hat.',
+    'Встроенная роль, которую сужает эта роль. Её нельзя изменить, пока эта роль есть у пользователя или группы.',
+  ],
+  'role.scopes': [
+    'The parts of the built-in role that remain. They never add a permission. To take calls, a user needs full access to live calls.',
+    'Die Teile der integrierten Rolle, die erhalten bleiben. Sie fügen nie eine Berechtigung hinzu. Für Anrufe braucht ein Benutzer vollen Zugriff auf laufende Anrufe.',
+    'Части встроенной роли, которые сохраняются. Новых прав они не дают. Чтобы принимать звонки, нужен полный доступ к текущим звонкам.',
+  ],
+  'unit.numbers': [
+    'The numbers that the unit’s admins may set up. One per line: a number, or a prefix such as +4930555*.',
+    'Die Rufnummern, die Administratoren des Bereichs einrichten dürfen. Eine pro Zeile: Nummer oder Präfix wie +4930555*.',
+    'Номера, которые могут настраивать администраторы подразделения. По одному в строке: номер или префикс, например +4930555*.',
+  ],
+  'routingprofile.queues': [
+    'Agents with this profile serve these queues instead of their team’s.',
+    'Agenten mit diesem Profil bedienen diese Warteschlangen statt der ihres Teams.',
+    'Операторы с этим профилем обслуживают эти очереди вместо очередей своей команды.',
+  ],
+  'routingprofile.skills': [
+    'Agents with this profile have these skills instead of their team’s.',
+    'Agenten mit diesem Profil haben diese Skills statt der ihres Teams.',
+    'Операторы с этим профилем получают эти навыки вместо навыков своей команды.',
+  ],
+  'queue.customer_history': [
+    'Which agents see this queue’s contacts in a customer’s history. By default, those of its business unit, or all if it has none.',
+    'Welche Agenten die Kontakte dieser Warteschlange im Verlauf eines Kunden sehen. Standard: die ihres Geschäftsbereichs, ohne Bereich alle.',
+    'Какие операторы видят обращения этой очереди в истории клиента. По умолчанию операторы её подразделения, а без подразделения все.',
+  ],
   'agent.team': [
     'The user inherits the team’s queues, skills and defaults.',
     'Der Benutzer erbt Warteschlangen, Skills und Vorgaben des Teams.',

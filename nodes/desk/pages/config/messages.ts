@@ -123,6 +123,17 @@ export const t = defineMessages({
     'Der Benutzer bleibt deaktiviert. Öffnen Sie ihn unter „Benutzer“, um ihn zu reaktivieren.',
     'Пользователь остаётся деактивированным. Чтобы активировать его, откройте его в разделе «Пользователи».',
   ],
+  noUnit: ['None', 'Keiner', 'Нет'],
+  unitHelp: [
+    'The unit’s admins can change this. A queue or a team that moves takes its past contacts and recordings with it.',
+    'Die Administratoren des Bereichs können dies ändern. Wechselt eine Warteschlange oder ein Team den Bereich, wechseln frühere Kontakte und Aufzeichnungen mit.',
+    'Администраторы подразделения смогут это изменять. При переносе очереди или команды переносятся и её прошлые обращения и записи.',
+  ],
+  userUnitHelp: [
+    'Also limits the user’s role to this unit. A member of a team belongs to the team’s unit, but that does not limit the role.',
+    'Beschränkt auch die Rolle des Benutzers auf diesen Bereich. Ein Teammitglied gehört zum Bereich des Teams, was die Rolle aber nicht beschränkt.',
+    'Также ограничивает роль пользователя этим подразделением. Участник команды относится к её подразделению, но его роль это не ограничивает.',
+  ],
   adminOnly: ['Only an administrator can make this change.', 'Nur ein Administrator kann diese Änderung vornehmen.', 'Это изменение может внести только администратор.'],
   invalidYaml: ['The YAML is not valid:', 'Das YAML ist ungültig:', 'Ошибка в YAML:'],
   notOneDocument: ['The YAML must be one document with a kind and a name.', 'Das YAML muss ein Dokument mit kind und name sein.', 'YAML должен содержать один документ с полями kind и name.'],

@@ -4,9 +4,10 @@ import type { Session } from '../api/types.ts';
 import type { FieldSchema } from './schema.ts';
 
 /** The fields that need cluster version 16, by section. */
-const TELEPHONY_KEYS: Record<string, string[]> = {
-  agent: ['site', 'auto_answer', 'keep_connected_seconds'],
-  queue: ['whisper'],
+const VERSION_16_KEYS: Record<string, string[]> = {
+  agent: ['site', 'auto_answer', 'keep_connected_seconds', 'role_units', 'custom_role', 'routing_profile'],
+  group: ['role_units', 'custom_role'],
+  queue: ['whisper', 'customer_history'],
   centre: ['site', 'calls_out_deny', 'external_call_minutes_max', 'external_parties_max'],
   trunk: ['profile', 'from_user', 'preferred_identity', 'user_phone', 'account_header', 'agent_domain', 'accept_headers', 'send_headers', 'transfer', 'accept_refer'],
 };
@@ -15,7 +16,7 @@ const TELEPHONY_KEYS: Record<string, string[]> = {
 export function offeredFields(fields: readonly FieldSchema[], session: Session | undefined): readonly FieldSchema[] {
   if (session && hasTelephonySettings(session)) return fields;
 
-  return fields.filter(({ section, key }) => !TELEPHONY_KEYS[section]?.includes(key)).map((field) => {
+  return fields.filter(({ section, key }) => !VERSION_16_KEYS[section]?.includes(key)).map((field) => {
     const { section, key, value } = field;
     if (section !== 'trunk' || key !== 'numbers' || value.type !== 'enum') return field;
     return { ...field, value: { ...value, values: value.values.filter((format) => format !== 'international-digits') } };

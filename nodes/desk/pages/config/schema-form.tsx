@@ -20,7 +20,7 @@ export { ReferencePicker } from './reference-picker.tsx';
 const ALL_CHANNELS = ['voice', 'chat', 'sms', 'email'];
 /** The channels of the queues that a kind can name, if those are not only voice queues. */
 const QUEUE_CHANNELS: Record<string, string[]> = {
-  Agent: ALL_CHANNELS, Team: ALL_CHANNELS, Webhook: ALL_CHANNELS, Report: ALL_CHANNELS, SamplingRule: ALL_CHANNELS, SavedReply: ALL_CHANNELS.slice(1),
+  Agent: ALL_CHANNELS, Team: ALL_CHANNELS, RoutingProfile: ALL_CHANNELS, Webhook: ALL_CHANNELS, Report: ALL_CHANNELS, SamplingRule: ALL_CHANNELS, SavedReply: ALL_CHANNELS.slice(1),
 };
 
 interface SchemaFieldsProps<Mapping extends ConfigMapping> {

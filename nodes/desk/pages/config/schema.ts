@@ -39,6 +39,8 @@ export interface KindSchema {
   path: string;
   /** Whether the documents belong to the whole cluster rather than to a tenant. */
   isClusterWide: boolean;
+  /** Whether the documents have the field `unit`. */
+  canJoinUnit: boolean;
 }
 
 interface Schema {
@@ -59,6 +61,16 @@ export function kindSchema(kind: string): KindSchema {
   const found = schema.kinds[kind];
   if (!found) throw new Error(`unknown kind of document: ${kind}`);
   return found;
+}
+
+/** It accepts any text, because the kind of a draft can be edited as YAML. */
+export function canJoinUnit(kind: string): boolean {
+  return schema.kinds[kind]?.canJoinUnit ?? false;
+}
+
+/** Returns the kind that has a segment in URLs, such as `Queue` for `queues`. */
+export function kindOfPath(path: string): string | undefined {
+  return Object.keys(schema.kinds).find((kind) => kindSchema(kind).path === path);
 }
 
 /** Returns the fields of a kind, such as `Queue`, or of a nested mapping. A section's ID is its anchor in the reference, such as `ask-step`. */

@@ -8,17 +8,19 @@ import type { FieldErrors } from './validation.ts';
 import type { ConfigDocument } from './values.ts';
 
 const NAME_OF_OTHER_TENANT = /is already used by another tenant|already belongs to tenant/;
+const NAME_OF_OTHER_UNIT = /is already used outside your business unit|name and its history belong to a deleted/;
 const NAME_OF_DELETED_USER = /belong to a deleted user/;
 
 const titleOf = (noun: string, name: string): string => documentTitles.of(kindOfNoun(noun), name);
 
 const TRANSLATIONS: [pattern: RegExp, translate: (...groups: string[]) => string][] = [
-  [/^required field is missing$/, () => t.required],
+  [/^required field is missing(?:$|, because you manage)/, () => t.required],
   [/^unknown field/, () => t.unknownField],
   [/^[a-zA-Z ]+ "(.*)" does not exist$/, t.unknownReference],
   [/is (?:listed|used) twice$|is already listed/, () => t.duplicate],
   [NAME_OF_OTHER_TENANT, () => t.nameTaken],
   [NAME_OF_DELETED_USER, () => t.nameOfDeletedUser],
+  [NAME_OF_OTHER_UNIT, () => t.nameTaken],
   [/^the user may know what they have created.*?: (.*)$/, t.leftBehind],
   [/is already used by (\S+) (.+)$/, (noun, name) => t.usedBy(titleOf(noun, name))],
   [/^still refers to (.*) (\S+), which would be deleted/, (noun, name) => t.stillInUse(titleOf(noun, name))],
@@ -29,9 +31,9 @@ const TRANSLATIONS: [pattern: RegExp, translate: (...groups: string[]) => string
   [/^only an admin may/, () => t.adminOnly],
 ];
 
-/** Returns whether a name is refused because it belongs to another tenant or to a deleted user. */
+/** Returns whether a name is refused because it belongs to another tenant, another business unit or a deleted user. */
 export function isNameReserved({ field, message }: DocumentError): boolean {
-  return field === 'name' && (NAME_OF_OTHER_TENANT.test(message) || NAME_OF_DELETED_USER.test(message));
+  return field === 'name' && [NAME_OF_OTHER_TENANT, NAME_OF_OTHER_UNIT, NAME_OF_DELETED_USER].some((pattern) => pattern.test(message));
 }
 
 /** Names the document and the field of an error, such as "Queue Sales, Business hours". */

@@ -65,7 +65,7 @@ export function ordinarySentences(legs: ContactLeg[], agentName: AgentName): str
   const hangUps = legs.filter((leg) => ['hangup', 'cancelled'].includes(leg.end_cause) && !leg.drop_cause && leg.role !== 'supervisor');
   const last = hangUps.sort((left, right) => left.ended_at_ms - right.ended_at_ms).at(-1);
   const rated = legs.flatMap((leg) => [leg.received, leg.sent]).filter((audio) => audio?.mos !== undefined || audio?.poor);
-  const isGood = rated.length > 0 && !rated.some((audio) => audio?.poor);
+  const isGood = rated.length > 0 && !rated.some((audio) => audio?.poor) && !legs.some((leg) => leg.drop_cause);
   return [last ? t.hungUp(partyOf(last, agentName)) : '', isGood ? t.goodAudio : ''].filter(Boolean);
 }
 

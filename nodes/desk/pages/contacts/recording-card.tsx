@@ -92,6 +92,7 @@ function SpeedSelect({ speed, onChange }: { speed: number, onChange: (speed: num
 }
 
 function RecordingMenu({ recording: { id, legal_hold, legal_holds }, onChanged }: { recording: CallRecording, onChanged: () => void }): VNode {
+  const mayRelease = can(useApp().session, 'Recordings/ReleaseLegalHold');
   const change = (request: () => Promise<unknown>): Promise<void> => withErrorToast(request).then(onChanged);
   async function setHold(): Promise<void> {
     const form = await showForm({ title: player.setLegalHold, action: player.setLegalHold, fields: [{ name: 'reason', label: player.reason, max: REASON_LENGTH_MAX }] });
@@ -112,7 +113,7 @@ function RecordingMenu({ recording: { id, legal_hold, legal_holds }, onChanged }
   return (
     <MenuButton icon="more" label={`${common.actions}: ${player.recording}`} items={() => [
       { label: player.setLegalHold, onSelect: setHold },
-      ...reasons.map((reason) => ({ label: `${player.releaseLegalHold}: ${reason || legal_hold}`, onSelect: () => releaseHold(reason) })),
+      ...reasons.map((reason) => mayRelease && ({ label: `${player.releaseLegalHold}: ${reason || legal_hold}`, onSelect: () => releaseHold(reason) })),
       ...legal_hold ? [] : [{ label: player.deleteRecording, onSelect: remove, danger: true }],
     ]} />
   );

@@ -1,8 +1,9 @@
 // Loads the health of the dependencies, and shows the state of one.
 import type { VNode } from 'preact';
-import { rpc } from '../api/client.ts';
+import { can, rpc } from '../api/client.ts';
 import type { DependencyState, DependencyStatus } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
 import { formatTimestamp } from '../ui/format.ts';
 import { useQuery, useRefresh, type Query } from '../ui/hooks.ts';
 import { kindImpacts, stateTitles, t } from './messages.ts';
@@ -17,8 +18,9 @@ const BADGE_CLASSES: Partial<Record<DependencyState, string>> = {
 
 export const isFailing = ({ state }: DependencyStatus): boolean => state === 'DEPENDENCY_STATE_DEGRADED' || state === 'DEPENDENCY_STATE_DOWN';
 
-/** Keeps loading the dependencies that the user may see, worst first. Without `isEnabled`, the list is empty. */
-export function useDependencies(isEnabled = true): Query<DependencyStatus[]> {
+/** Keeps loading the dependencies that the user may see, worst first. Without `isWanted`, the list is empty. */
+export function useDependencies(isWanted = true): Query<DependencyStatus[]> {
+  const isEnabled = can(useApp().session, 'Admin/GetStatus') && isWanted;
   const query = useQuery(async () => isEnabled ? (await rpc('Admin/GetStatus')).dependencies : [], [isEnabled]);
   useRefresh({ ...query, isLoading: query.isLoading || !isEnabled }, REFRESH_INTERVAL_MS);
   return query;

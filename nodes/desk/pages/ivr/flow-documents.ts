@@ -45,6 +45,12 @@ export function changedDocuments(flow: string, documents: Documents, others: Doc
   return new Map([...documents].filter(([key, document]) => key === flowKey || (isUsed(document) && !isEqual(document, others.get(key)))));
 }
 
+/** Puts the documents that are new with a flow, such as its prompts, into the flow's business unit. */
+export function withUnitOfFlow(flow: string, documents: Documents, live: Documents): Documents {
+  const unit = documents.get(documentKey({ kind: 'Flow', name: flow }))?.['unit'];
+  return new Map([...documents].map(([key, document]) => [key, live.has(key) || document['unit'] === unit ? document : withKey(document, 'unit', unit)]));
+}
+
 /** Returns whether any of `documents` differs from its version in `others`. */
 export function differ(documents: Documents, others: Documents): boolean {
   return [...documents].some(([key, document]) => !isEqual(document, others.get(key)));

@@ -10,7 +10,7 @@ import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { errorMessage } from '../ui/errors.tsx';
 import { useChanges } from '../ui/hooks.ts';
 import { useNames, type Names } from '../ui/names.ts';
-import { documentKey, newPromptName, type Documents, type DraftKind } from './flow-documents.ts';
+import { documentKey, newPromptName, withUnitOfFlow, type Documents, type DraftKind } from './flow-documents.ts';
 import type { FlowDraft } from './flow-draft.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import { AGENT_REQUEST, type Step } from './flow-model.ts';
@@ -79,7 +79,7 @@ export function useFlowEditorState(draft: FlowDraft): FlowEditor {
 
   // One event can make several changes, so these functions read the draft's newest state rather than that of their own render.
   const name = draft.stored.flow;
-  const putAs = (key: string, document: ConfigDocument): void => history.change(new Map(draft.edited).set(key, document));
+  const putAs = (key: string, document: ConfigDocument): void => history.change(withUnitOfFlow(name, new Map(draft.edited).set(key, document), draft.stored.live));
   const put = (document: ConfigDocument): void => putAs(documentKey(document), document);
   const setFlow = (changed: ConfigDocument): void => putAs(documentKey({ kind: 'Flow', name }), changed);
   const { flow = { kind: 'Flow', name }, failure } = draft;

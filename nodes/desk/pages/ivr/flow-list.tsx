@@ -5,7 +5,9 @@ import type { FlowDraftInfo } from '../api/types.ts';
 import { deleteDocuments, useDocuments } from '../config/documents.ts';
 import { confirmTitle } from '../config/duplicates.ts';
 import { nameFromTitle } from '../config/identifiers.ts';
+import { kindLabel } from '../config/labels.ts';
 import { describeError } from '../config/server-errors.ts';
+import { useHasUnits } from '../config/unit-field.tsx';
 import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
 import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
@@ -15,6 +17,7 @@ import { QueryResult, showError, withErrorToast } from '../ui/errors.tsx';
 import { TextField } from '../ui/field.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { discardDraft, listDrafts, loadFlow } from './draft-api.ts';
 import { t as drafts } from './draft-messages.ts';
 import { FlowDraft } from './flow-draft.ts';
@@ -66,10 +69,12 @@ export function FlowList(): VNode {
   }, [flows.data, saved.data]);
   const isTaken = (name: string): boolean => rows.some((row) => row.name === name);
   const statusOf = ({ live, draft }: Row): string => !draft ? drafts.published : live ? drafts.unpublished : drafts.neverPublished;
+  const [names, hasUnits] = [useNames(), useHasUnits()];
   const columns: Column<Row>[] = [
     { title: t.name, value: ({ name, title }) => `${title} ${name}`, render: ({ name, title }) => <a href={routeTo(['ivr', name])}>{title}</a> },
     { title: t.phoneNumbers, value: ({ name }) => numbersByFlow.get(name)?.map((number, index) => index < LISTED_NUMBERS_MAX ? number.name : '…').slice(0, LISTED_NUMBERS_MAX + 1).join(', ') ?? '' },
     { title: t.steps, numeric: true, value: ({ live }) => live ? asList(live['steps']).length : '' },
+    ...hasUnits ? [{ title: kindLabel('Unit'), value: ({ live }: Row) => names.of('Unit', asText(live?.['unit'])) }] : [],
     { title: drafts.status, value: statusOf, render: (row) => <span class={row.draft ? 'badge warning' : 'badge success'}>{statusOf(row)}</span> },
   ];
   const actions = (row: Row): VNode => (

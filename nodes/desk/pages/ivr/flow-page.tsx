@@ -1,9 +1,11 @@
 // The page of one flow: its diagram or YAML, the test mode and the draft's buttons.
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { can } from '../api/client.ts';
 import { ErrorsContext } from '../config/editor-parts.tsx';
 import { withKey, type ConfigDocument } from '../config/values.ts';
 import { YamlView } from '../config/yaml-view.tsx';
+import { useApp } from '../shell/app-context.ts';
 import { navigate, replaceRoute, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { showForm } from '../ui/dialog.tsx';
@@ -74,9 +76,11 @@ function Workspace({ editor, openStep }: { editor: FlowEditor, openStep: number 
   const [showsYaml, setShowsYaml] = useState(false);
   const [isTesting, setTesting] = useState(false);
   const [showsUnmatched, setShowsUnmatched] = useState(false);
-  const hasSpeechMenu = Boolean(liveFlow) && editor.steps.some((step) => spokenIntents(step).length);
+  const { session } = useApp();
+  const hasCounts = Boolean(liveFlow) && can(session, 'Admin/GetTallies');
+  const hasSpeechMenu = Boolean(liveFlow) && can(session, 'Transcripts/GetUnmatchedSpeechReport') && editor.steps.some((step) => spokenIntents(step).length);
   const [period, setPeriod] = useState('24');
-  const counts = useStepCounts(liveFlow?.name, origins, Number(period));
+  const counts = useStepCounts(hasCounts ? liveFlow?.name : undefined, origins, Number(period));
   const call = useTestCall(editor);
   // Without a selection, the diagram follows the test call.
   useLayoutEffect(() => { if (call.reply) select(undefined); }, [call.reply]);
@@ -108,7 +112,7 @@ function Workspace({ editor, openStep }: { editor: FlowEditor, openStep: number 
         <h1>{flow.title ?? flow.name}</h1>
         <Button icon="edit" variant="plain" label={t.rename} onClick={rename} />
         <div class="buttons">
-          {liveFlow && <select aria-label={t.counts} value={period} onChange={(event) => setPeriod(event.currentTarget.value)}><Options options={PERIODS} /></select>}
+          {hasCounts && <select aria-label={t.counts} value={period} onChange={(event) => setPeriod(event.currentTarget.value)}><Options options={PERIODS} /></select>}
           <Button icon="undo" label={t.undo} disabled={!undo} onClick={undo} />
           <Button icon="undo" class="ivr-redo" label={t.redo} disabled={!redo} onClick={redo} />
           <Button aria-pressed={showsYaml} disabled={Boolean(invalidYaml)} onClick={() => setShowsYaml(!showsYaml)}>YAML</Button>

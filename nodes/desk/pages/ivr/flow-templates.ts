@@ -210,6 +210,8 @@ export function copyFlow(source: string, documents: Documents, name: string, tit
     return copies.get(original)?.name ?? original;
   }
   const steps = stepsIn(documents, source).map((step) => renamePrompts(step, copyPrompt));
-  const agentRequest = documents.get(documentKey({ kind: 'Flow', name: source }))?.[AGENT_REQUEST];
-  return [withKey({ kind: 'Flow', name, title, steps }, AGENT_REQUEST, agentRequest && renamePrompts(agentRequest, copyPrompt)), ...copies.values()];
+  const original = documents.get(documentKey({ kind: 'Flow', name: source }));
+  const agentRequest = original?.[AGENT_REQUEST];
+  const flow = withKey({ kind: 'Flow', name, title, steps }, AGENT_REQUEST, agentRequest && renamePrompts(agentRequest, copyPrompt));
+  return [flow, ...copies.values()].map((document) => withKey(document, 'unit', original?.['unit']));
 }

@@ -2,13 +2,15 @@
 import type { VNode } from 'preact';
 import { useContext } from 'preact/hooks';
 import { ErrorText, ErrorsContext } from '../config/editor-parts.tsx';
+import { canChange } from '../config/permissions.ts';
 import { ReferencePicker } from '../config/reference-picker.tsx';
 import { asList, asText, isMapping, type ConfigDocument, type ConfigMapping, type ConfigValue } from '../config/values.ts';
 import { PromptFields } from '../prompts/prompt-editor.tsx';
+import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { Field, SelectField, TextField } from '../ui/field.tsx';
 import { MenuButton } from '../ui/menu.tsx';
-import { promptPrefix } from './flow-documents.ts';
+import { documentKey, promptPrefix } from './flow-documents.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { promptsOfFlow, valueOf } from './flow-model.ts';
 import { promptPath, stepPath } from './flow-problems.ts';
@@ -48,7 +50,7 @@ interface PromptChoiceProps {
   onRemove: (() => void) | undefined;
 }
 
-/** Edits a prompt, or replaces it with another. Changing a built-in prompt creates a copy, so that other flows and queues keep the original. */
+/** Edits a prompt, or replaces it with another. Changing a built-in or read-only prompt creates a copy, so that other flows and queues keep the original. */
 export function PromptChoice({ index, name, onChange, onRemove }: PromptChoiceProps): VNode {
   const editor = useFlowEditor();
   const path = promptPath(index, name);
@@ -60,8 +62,9 @@ export function PromptChoice({ index, name, onChange, onRemove }: PromptChoicePr
   const uses = [editor.flow, ...flows.filter((other) => other.name !== flow)].flatMap(promptsOfFlow);
   // Queues play prompts too, so only a prompt that the editor named after this flow is known to be its own.
   const isShared = own && (uses.filter((used) => used === name).length > 1 || !name.startsWith(promptPrefix(flow)));
+  const isReadOnly = !canChange(useApp().session, 'Prompt', editor.draft.stored.live.get(documentKey({ kind: 'Prompt', name })));
   function edit(prompt: ConfigDocument): void {
-    if (builtInText === undefined) return editor.put(prompt);
+    if (builtInText === undefined && !isReadOnly) return editor.put(prompt);
     const copy = editor.addPrompt().name;
     editor.put({ ...prompt, name: copy });
     onChange(copy);
@@ -69,7 +72,7 @@ export function PromptChoice({ index, name, onChange, onRemove }: PromptChoicePr
   return (
     <div class="ivr-prompt" data-errors={error && path}>
       <PromptFields value={own ?? { kind: 'Prompt', name, text: builtInText ?? '' }} onChange={edit} errors={error ? emptyTextErrors(own, error) : undefined} />
-      {isShared && <p class="info-box">{t.sharedPrompt}</p>}
+      {isShared && !isReadOnly && <p class="info-box">{t.sharedPrompt}</p>}
       <div class="ivr-prompt-name">
         <Field label={t.prompt}>
           {(attributes) => <ReferencePicker {...attributes} kind="Prompt" value={name} emptyLabel={t.newPrompt} onChange={(chosen) => onChange(chosen || editor.addPrompt().name)} />}

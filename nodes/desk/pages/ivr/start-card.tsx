@@ -1,6 +1,7 @@
 // The first card of the diagram, which lists the phone numbers that lead to the flow.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { UnitField } from '../config/unit-field.tsx';
 import { validateDocument } from '../config/validation.ts';
 import { asMapping, type ConfigDocument } from '../config/values.ts';
 import { routeTo } from '../shell/router.ts';
@@ -29,6 +30,7 @@ export function StartCard(): VNode {
         {!numbers.length && <span class="muted">{t.noNumbers}</span>}
       </p>
       <Button icon="phone" onClick={() => setAttaching(true)}>{t.attachNumber}</Button>
+      <UnitField value={editor.flow} onChange={editor.setFlow} />
       <AgentRequestEditor />
       {isAttaching && <AttachNumberDialog onClose={() => setAttaching(false)} />}
     </div>

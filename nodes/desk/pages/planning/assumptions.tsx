@@ -5,7 +5,7 @@ import type { Forecast } from '../api/types.ts';
 import { CardHeader } from '../reports/report-table.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
-import { canConfigure } from '../shell/sections.ts';
+import { canReadDocuments } from '../shell/sections.ts';
 import { Button } from '../ui/button.tsx';
 import { Field } from '../ui/field.tsx';
 import { formatNumber } from '../ui/format.ts';
@@ -34,7 +34,7 @@ export function Assumptions({ forecast, whatIf, onChange }: AssumptionsProps): V
   return (
     <form class="card" aria-label={t.assumptions} onSubmit={(event) => { event.preventDefault(); apply(Object.entries(typed)); }}>
       <CardHeader title={t.assumptions}>
-        {forecast && canConfigure(session) && <a href={routeTo(['configuration', 'queues', forecast.queue])}>{t.queueSettings}</a>}
+        {forecast && canReadDocuments(session) && <a href={routeTo(['configuration', 'queues', forecast.queue])}>{t.queueSettings}</a>}
       </CardHeader>
       <p class="muted">{t.assumptionsHelp}</p>
       <div class="filters">

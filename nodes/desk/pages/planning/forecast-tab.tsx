@@ -8,6 +8,7 @@ import { locale } from '../i18n.ts';
 import { Headlines } from '../reports/headlines.tsx';
 import { t as reports } from '../reports/messages.ts';
 import { useApp } from '../shell/app-context.ts';
+import { isTeamSupervisor } from '../supervisor/permissions.ts';
 import { Button } from '../ui/button.tsx';
 import { QueryResult } from '../ui/errors.tsx';
 import { SelectField } from '../ui/field.tsx';
@@ -34,7 +35,7 @@ export function ForecastTab(): VNode {
   if (!queue) return <p class="info-box" role="status">{t.noQueues}</p>;
 
   // Queues are shared between teams, so a supervisor of teams changes no forecast.
-  const onChange = can(session, 'Forecasts/SetForecastOverride') && !session.supervised_teams.length ? () => setRevision((count) => count + 1) : undefined;
+  const onChange = can(session, 'Forecasts/SetForecastOverride') && !isTeamSupervisor(session) ? () => setRevision((count) => count + 1) : undefined;
   const period = withinHorizon(filters.period, filters.today);
   return (
     <>

@@ -11,7 +11,7 @@ import { useApp } from '../shell/app-context.ts';
 import { useView } from '../shell/live-views.ts';
 import { sectionTitles } from '../shell/messages.ts';
 import { routeTo } from '../shell/router.ts';
-import { canConfigure, canMonitor, type Section } from '../shell/sections.ts';
+import { canMonitor, canReadDocuments, type Section } from '../shell/sections.ts';
 import type { ComboboxOption } from '../ui/combobox.tsx';
 import { formatTimestamp } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
@@ -37,7 +37,7 @@ function option(route: string, label: string, ...details: string[]): ComboboxOpt
 export function useResults(search: string, sections: Section[]): Results {
   const { session } = useApp();
   const [queues, agents, calls] = [useMatches('VIEW_TABLE_QUEUES', search), useMatches('VIEW_TABLE_AGENTS', search), useMatches('VIEW_TABLE_CALLS', significantDigits(search) ?? '')];
-  const documents = useQuery(async () => search && canConfigure(session) ? findDocuments(search) : [], [search]);
+  const documents = useQuery(async () => search && can(session, 'FlowDrafts/SaveFlowDraft') ? findDocuments(search) : [], [search]);
   const contacts = useQuery(() => findContacts(session, search), [search]);
 
   const options = [
@@ -45,7 +45,7 @@ export function useResults(search: string, sections: Section[]): Results {
     ...queues.page?.queues.map(({ name, title }) => option(routeTo(['supervisor', 'queues', name]), title || name, common.queue, name)) ?? [],
     ...agents.page?.agents.flatMap(({ name, title }) => [
       option(routeTo(['supervisor', 'agents', name]), title || name, common.agent, name),
-      ...canConfigure(session) ? [option(routeTo(['users', name]), title || name, t.userSettings, name)] : [],
+      ...canReadDocuments(session, 'users') ? [option(routeTo(['users', name]), title || name, t.userSettings, name)] : [],
     ]) ?? [],
     ...documents.data ?? [],
     ...calls.page?.calls.map((call) => option(routeTo(['contacts', call.call]), call.caller_title || call.caller || call.number, t.activeCall)) ?? [],
@@ -70,7 +70,7 @@ function useMatches(table: LiveQuery['table'], search: string): { page: ViewPage
 }
 
 function findPages(session: Session, sections: Section[], search: string): ComboboxOption[] {
-  const settings = canConfigure(session) ? Object.keys(pageSummaries).filter((id) => isPageOffered(id, session)) : [];
+  const settings = can(session, 'Admin/GetDocuments') ? Object.keys(pageSummaries).filter((id) => isPageOffered(id, session)) : [];
   const pages = [
     ...sections.map(({ id }) => option(routeTo([id]), sectionTitles[id], t.page)),
     ...settings.map((id) => option(routeTo(['configuration', id]), labelOf(pageTitles, id), sectionTitles.configuration)),

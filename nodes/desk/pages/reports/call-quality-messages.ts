@@ -35,6 +35,7 @@ export const t = defineMessages({
   noAudio: ['Time without audio', 'Zeit ohne Ton', 'Время без звука'],
   roundTrip: ['Round trip (ms)', 'Umlaufzeit (ms)', 'Задержка (мс)'],
   worstOnly: [(count: string) => `Only the worst ${count} are shown.`, (count: string) => `Nur die schlechtesten ${count} werden angezeigt.`, (count: string) => `Показаны только ${count} худших.`],
+  loadAll: ['Load all', 'Alle laden', 'Загрузить всех'],
   latestOnly: [(count: string) => `Only the latest ${count} are shown.`, (count: string) => `Nur die neuesten ${count} werden angezeigt.`, (count: string) => `Показаны только ${count} последних.`],
   showAll: ['Show all agents and trunks', 'Alle Agenten und Trunks anzeigen', 'Показать всех операторов и транки'],
   needsHistory: [

@@ -1,7 +1,8 @@
 // The call quality report: agents and trunks ranked by their audio, and the calls that were dropped, failed or sounded bad.
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { rpc } from '../api/client.ts';
-import type { CallQualityRow, ProblemCall } from '../api/types.ts';
+import type { CallQualityReport, CallQualityRow, GetCallQualityReportRequest, ProblemCall } from '../api/types.ts';
 import { t as legs } from '../contacts/leg-messages.ts';
 import { endOf, formatMos, partyOf } from '../contacts/leg-sentences.ts';
 import { labelOf } from '../i18n.ts';
@@ -23,7 +24,7 @@ import { ReportTable } from './report-table.tsx';
 
 type Grouping = 'agent' | 'trunk';
 
-/** The most rows that the server returns. */
+/** The most rows that the server returns at a time. */
 const ROWS_MAX = 1000;
 const PAGE_SIZE = 10;
 const PROBLEMS = ['', 'dropped', 'poor-audio', 'failed'] as const;
@@ -41,16 +42,30 @@ export function CallQuality(): VNode {
   return (
     <ReportFrame filters={filters} fields={fields}>
       {isNarrowed && <p>{filters.text('trunk') && `${legs.trunk} ${filters.text('trunk')} · `}<a href={filters.hrefWith({ agent: undefined, trunk: undefined, problem: undefined })}>{t.showAll}</a></p>}
-      {!isNarrowed && <Ranking filters={filters} grouping="agent" />}
+      {!filters.text('trunk') && <Ranking filters={filters} grouping="agent" />}
       {!isNarrowed && seesTrunks && <Ranking filters={filters} grouping="trunk" />}
       <ProblemCalls filters={filters} />
     </ReportFrame>
   );
 }
 
-function Ranking({ filters: { period, hrefWith }, grouping }: { filters: Filters, grouping: Grouping }): VNode {
+/** Reads the first page of a ranking, or all of them. A row that has moved between two pages is kept once. */
+async function readRanking(request: Partial<GetCallQualityReportRequest>, wantsAll: boolean): Promise<CallQualityReport> {
+  const rows = new Map<string, CallQualityRow>();
+  let token = '';
+  do {
+    const page = await rpc('History/GetCallQualityReport', { ...request, page_size: ROWS_MAX, page_token: token });
+    for (const row of page.rows) rows.set(row.name, row);
+    token = page.next_page_token;
+  } while (wantsAll && token);
+  return { rows: [...rows.values()], next_page_token: token };
+}
+
+function Ranking({ filters: { period, hrefWith, text }, grouping }: { filters: Filters, grouping: Grouping }): VNode {
   const names = useNames();
-  const query = useQuery(() => rpc('History/GetCallQualityReport', { group_by: grouping, limit: ROWS_MAX, ...historyPeriod(period) }), [grouping, period.first, period.last]);
+  const [wantsAll, setWantsAll] = useState(false);
+  const request = { group_by: grouping, agent: text('agent'), ...historyPeriod(period) };
+  const query = useQuery(() => readRanking(request, wantsAll), [JSON.stringify(request), wantsAll]);
   const count = (problem: keyof typeof problems, field: 'poor' | 'dropped' | 'failed'): NumberColumn<CallQualityRow> => (
     { title: problems[problem], format: 'count', value: (row) => Number(row[field]), href: (row) => hrefWith({ problem, [grouping]: row.name }) });
   const columns: ReportColumn<CallQualityRow>[] = [
@@ -60,18 +75,18 @@ function Ranking({ filters: { period, hrefWith }, grouping }: { filters: Filters
     { ...count('poor-audio', 'poor'), definition: t.poorDefinition },
     count('dropped', 'dropped'),
     count('failed', 'failed'),
-    { title: t.lostFrom, format: 'ratio', value: (row) => row.received_loss },
-    { title: t.lateFrom, format: 'ratio', value: (row) => row.received_late, definition: t.lateDefinition },
-    { title: t.lostTo, format: 'ratio', value: (row) => row.sent_loss },
+    { title: t.lostFrom, format: 'small-ratio', value: (row) => row.received_loss },
+    { title: t.lateFrom, format: 'small-ratio', value: (row) => row.received_late, definition: t.lateDefinition },
+    { title: t.lostTo, format: 'small-ratio', value: (row) => row.sent_loss },
     { title: t.noAudio, format: 'time', value: (row) => row.no_audio_ms },
     { title: t.roundTrip, format: 'count', value: (row) => row.round_trip_ms || undefined },
   ];
   return (
     <HistoryResult query={query} missing={t.needsHistory}>
-      {({ rows }) => (
-        <ReportTable title={grouping === 'agent' ? t.agents : t.trunks} fileName={`call-quality-${grouping}s-${periodFileName(period)}`} columns={columns} rows={rows}
+      {({ rows, next_page_token }) => (
+        <ReportTable title={grouping === 'agent' ? t.agents : t.trunks} fileName={`call-quality-${next_page_token && `worst-${ROWS_MAX}-`}${grouping}s-${periodFileName(period)}`} columns={columns} rows={rows}
           rowKey={(row) => row.name} pageSize={PAGE_SIZE}>
-          {rows.length >= ROWS_MAX && <p class="muted">{t.worstOnly(formatNumber(ROWS_MAX))}</p>}
+          {next_page_token && <p class="muted">{t.worstOnly(formatNumber(ROWS_MAX))} <button type="button" onClick={() => setWantsAll(true)}>{t.loadAll}</button></p>}
         </ReportTable>
       )}
     </HistoryResult>

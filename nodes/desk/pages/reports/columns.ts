@@ -33,6 +33,7 @@ export type ReportColumn<Row> = TextColumn<Row> | NumberColumn<Row>;
 
 const decimalFormat = new Intl.NumberFormat(locale, { minimumFractionDigits: 1, maximumFractionDigits: 1 });
 const scoreFormat = new Intl.NumberFormat(locale, { minimumFractionDigits: 2, maximumFractionDigits: 2 });
+const smallRatioFormat = new Intl.NumberFormat(locale, { style: 'percent', minimumFractionDigits: 2 });
 
 function formatHours(ms: number): string {
   const text = formatRoundedDuration(ms);
@@ -40,7 +41,7 @@ function formatHours(ms: number): string {
 }
 
 export function formatValue(format: ValueFormat, value: number | undefined): string {
-  return value === undefined ? '–' : { count: formatNumber, decimal: decimalFormat.format, time: formatRoundedDuration, hours: formatHours, ratio: formatPercent, score: scoreFormat.format }[format](value);
+  return value === undefined ? '–' : { count: formatNumber, decimal: decimalFormat.format, time: formatRoundedDuration, hours: formatHours, ratio: formatPercent, 'small-ratio': smallRatioFormat.format, score: scoreFormat.format }[format](value);
 }
 
 /** Converts a value for a file, which has durations in seconds and ratios in percent. */
@@ -48,12 +49,12 @@ export function exportValue(format: ValueFormat, value: number | undefined): Cel
   if (value === undefined) return undefined;
   const seconds = Math.round(value / 1000);
   const hundredths = Math.round(value * 100) / 100;
-  return { count: value, decimal: hundredths, time: seconds, hours: seconds, ratio: Math.round(value * 1000) / 10, score: hundredths }[format];
+  return { count: value, decimal: hundredths, time: seconds, hours: seconds, ratio: Math.round(value * 1000) / 10, 'small-ratio': Math.round(value * 10_000) / 100, score: hundredths }[format];
 }
 
 /** Returns a column's title in a file, which includes the unit. */
 export function exportTitle({ title, format }: { title: string, format?: ValueFormat }): string {
-  return format === 'time' || format === 'hours' ? `${title}, ${secondsUnit}` : format === 'ratio' ? `${title}, %` : title;
+  return format === 'time' || format === 'hours' ? `${title}, ${secondsUnit}` : format?.endsWith('ratio') ? `${title}, %` : title;
 }
 
 /** Builds the table to export. The values of the comparison period follow as further columns. */

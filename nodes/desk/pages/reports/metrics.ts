@@ -6,7 +6,7 @@ export const SUBJECTS = ['queue', 'number', 'agent', 'team', 'region'] as const;
 export type Subject = typeof SUBJECTS[number];
 
 /** `time` and `hours` are milliseconds, and the latter always shows hours. A `ratio` is from 0 to 1, and a `score` is a mean of survey answers. */
-export type ValueFormat = 'count' | 'decimal' | 'time' | 'hours' | 'ratio' | 'score';
+export type ValueFormat = 'count' | 'decimal' | 'time' | 'hours' | 'ratio' | 'small-ratio' | 'score';
 
 export interface Metric {
   format: ValueFormat;

@@ -1,10 +1,12 @@
 // The reports section: one tab for each report, under `#reports/TAB?FILTERS`.
 import type { ComponentType, VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { ApiError, can, rpc } from '../api/client.ts';
+import { ApiError, can, hasScope, rpc } from '../api/client.ts';
+import { canChange } from '../config/permissions.ts';
 import { DemoNotice } from '../contacts/demo-notice.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { isTeamSupervisor } from '../supervisor/permissions.ts';
 import { Button } from '../ui/button.tsx';
 import { common } from '../ui/messages.ts';
 import { AgentActivityReport } from './agent-activity.tsx';
@@ -45,8 +47,8 @@ export default function ReportsPage(): VNode {
     categories: can(session, 'Transcripts/GetCategoryReport'),
     'unmatched-speech': can(session, 'Transcripts/GetUnmatchedSpeechReport'),
     'call-quality': can(session, 'History/GetCallQualityReport'),
-    // Scheduled reports cover the whole tenant, so supervisors of teams may not see them.
-    scheduled: can(session, 'Admin/ListReports') && !session.supervised_teams.length,
+    // Scheduled reports cover the whole tenant or a whole business unit, so supervisors of teams may not see them.
+    scheduled: can(session, 'Admin/ListReports') && !isTeamSupervisor(session),
   };
   const tabs = (Object.keys(PAGES) as Tab[]).filter((name) => isAllowed[name] ?? true);
   const tab = tabs.find((name) => name === path[1]);
@@ -58,8 +60,8 @@ export default function ReportsPage(): VNode {
     <div class="page">
       <div class="page-header reports-header">
         {/* The pages that edit scheduled reports have their own main heading. */}
-        {tab === 'scheduled' && can(session, 'Admin/Apply') ? <b>{t.reports}</b> : <h1>{t.reports}</h1>}
-        {tab && hasFilters(tab) && (
+        {tab === 'scheduled' && canChange(session, 'Report') ? <b>{t.reports}</b> : <h1>{t.reports}</h1>}
+        {tab && hasFilters(tab) && hasScope(session, 'history') && (
           <Button icon="plus" onClick={() => saveReport(session, tab, { ...(!query.has('from') && { period: DEFAULT_PERIODS[tab] }), ...Object.fromEntries(query) })}>
             {t.saveReport}
           </Button>

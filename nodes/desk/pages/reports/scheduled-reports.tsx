@@ -4,6 +4,7 @@ import { useEffect } from 'preact/hooks';
 import { DocumentPages } from '../admin/document-pages.tsx';
 import { can, rpc } from '../api/client.ts';
 import type { MailState, ReportMail } from '../api/types.ts';
+import { canChange } from '../config/permissions.ts';
 import { useApp } from '../shell/app-context.ts';
 import { useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
@@ -38,7 +39,7 @@ const COLUMNS: Column<ReportMail>[] = [
 
 export function ScheduledReports(): VNode {
   const [{ session }, { path }] = [useApp(), useRoute()];
-  const canEdit = can(session, 'Admin/Apply');
+  const canEdit = canChange(session, 'Report');
   return (
     <>
       {canEdit && <DocumentPages kind="Report" basePath={BASE_PATH} />}
@@ -49,6 +50,7 @@ export function ScheduledReports(): VNode {
 
 function DeliveryStatus({ canEdit }: { canEdit: boolean }): VNode {
   const query = useQuery(() => rpc('Admin/ListReports'), []);
+  const mayResend = can(useApp().session, 'Admin/ResendReport');
   const { reload, isLoading } = query;
   useEffect(() => {
     const timer = isLoading ? undefined : setTimeout(reload, REFRESH_MS);
@@ -64,7 +66,7 @@ function DeliveryStatus({ canEdit }: { canEdit: boolean }): VNode {
       <QueryResult query={query}>
         {({ mails }) => (
           <DataTable label={t.deliveryStatus} columns={COLUMNS} rows={mails} rowKey={(mail) => `${mail.report} ${mail.to}`} emptyText={t.noScheduledReports}
-            actions={(mail) => hasFailed(mail) && <Button label={`${t.resend}: ${mail.report}`} onClick={() => resend(mail)}>{t.resend}</Button>} />
+            actions={(mail) => mayResend && hasFailed(mail) && <Button label={`${t.resend}: ${mail.report}`} onClick={() => resend(mail)}>{t.resend}</Button>} />
         )}
       </QueryResult>
       {!canEdit && <p class="field-help">{t.scheduledByAdministrators}</p>}

@@ -62,7 +62,7 @@ export function UnmatchedSpeechReport(): VNode {
 }
 
 function UnmatchedResults({ filters: { period, zone } }: { filters: Filters }): VNode {
-  const [mayEdit, names] = [can(useApp().session, 'Admin/Apply'), useNames()];
+  const [mayEdit, names] = [can(useApp().session, 'FlowDrafts/SaveFlowDraft'), useNames()];
   const query = useQuery(() => rpc('Transcripts/GetUnmatchedSpeechReport', { ...historyPeriod(period), limit: UNMATCHED_ROWS_MAX }), [period.first, period.last]);
   const stepOf = (row: UnmatchedSpeechRow): string => `${names.of('Flow', row.flow)}, ${t.step} ${row.step}`;
   const columns: ReportColumn<UnmatchedSpeechRow>[] = [

@@ -65,6 +65,7 @@ export const t = defineMessages({
   unsavedWarning: ['Your changes will be lost if you continue.', 'Ihre Änderungen gehen verloren, wenn Sie fortfahren.', 'Если продолжить, ваши изменения будут потеряны.'],
   discard: ['Discard changes', 'Änderungen verwerfen', 'Отменить изменения'],
   keepEditing: ['Keep editing', 'Weiter bearbeiten', 'Продолжить редактирование'],
+  noSections: ['Your role opens no pages. Ask an administrator.', 'Ihre Rolle öffnet keine Seiten. Wenden Sie sich an einen Administrator.', 'Вашей роли не доступна ни одна страница. Обратитесь к администратору.'],
   sectionFailed: ['This page could not be loaded, possibly because Cordboard was upgraded. Reload to continue; your call stays connected.', 'Diese Seite konnte nicht geladen werden, möglicherweise wegen eines Upgrades von Cordboard. Laden Sie neu; Ihr Anruf bleibt verbunden.', 'Не удалось загрузить страницу, возможно, из-за обновления Cordboard. Перезагрузите её; звонок не прервётся.'],
   reload: ['Reload', 'Neu laden', 'Перезагрузить'],
 });

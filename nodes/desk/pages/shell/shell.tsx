@@ -4,7 +4,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { WALLBOARD_ROLE, useApp, useLiveState } from './app-context.ts';
 import { Header } from './header.tsx';
 import { logOut } from './log-out.ts';
-import { sectionTitles } from './messages.ts';
+import { sectionTitles, t } from './messages.ts';
 import { useRoute } from './router.ts';
 import { SectionView } from './section-view.tsx';
 import { SECTIONS } from './sections.ts';
@@ -24,7 +24,7 @@ export function Shell({ onLoggedOut }: { onLoggedOut: () => void }): VNode {
   return (
     <div class={!live.isFresh && live.updatedAtMs ? 'shell stale' : 'shell'} data-section={section?.id}>
       {session.role !== WALLBOARD_ROLE && <Header sections={sections} current={section} onLogOut={() => logOut(app, onLoggedOut)} />}
-      <main id="main" tabIndex={-1}>{view}</main>
+      <main id="main" tabIndex={-1}>{view ?? <div class="page"><p class="info-box">{t.noSections}</p></div>}</main>
     </div>
   );
 }

@@ -1,6 +1,6 @@
 // The page of one agent: state, current calls, queues, skills, today's statistics and recent calls.
 import type { VNode } from 'preact';
-import { rpc } from '../api/client.ts';
+import { can, rpc } from '../api/client.ts';
 import { ALL_QUEUES } from '../api/live-view.ts';
 import { activitySinceMs, worksWithText } from '../api/agent-states.ts';
 import type { AgentAssignments, CallInfo, DeskAgent, Membership, SkillLevel } from '../api/types.ts';
@@ -60,13 +60,13 @@ export function AgentPage({ name }: { name: string }): VNode {
         {canSupervise(app.session) && <MenuButton label={`${common.actions}: ${titleOf(agent)}`} items={() => agentMenuItems(app, agent, page.callsById)}>{common.actions}</MenuButton>}
       </header>
       <EmergencyCalls agent={name} />
-      <AgentToday agent={name} hasText={worksWithText(agent)} />
+      {can(app.session, 'Admin/GetStats') && <AgentToday agent={name} hasText={worksWithText(agent)} />}
       {agent.calls.length > 0 && <CallTable title={t.currentCalls} scope={{ keys: agent.calls }} filter={NO_FILTER} />}
       {worksWithText(agent) && <ConversationTable agent={name} />}
       <TemporaryChanges agent={name} />
       <div class="supervisor-halves">
         <Queues agent={agent} assigned={assigned} />
-        <Skills assigned={assigned} />
+        {can(app.session, 'Staffing/ListAssignments') && <Skills assigned={assigned} />}
       </div>
       <RecentCalls agent={name} />
     </div>

@@ -2,6 +2,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { StateBadge, changeAgent, makeReady, startBreak, stateLabel } from '../agent/agent-state.tsx';
 import { reasonLabels, stateLabels } from '../agent/state-messages.ts';
 import { activitySinceMs } from '../api/agent-states.ts';
+import { can } from '../api/client.ts';
 import { searchTerms, type LiveQuery, type ViewPage } from '../api/live-view.ts';
 import { textQueues } from '../api/session-queues.ts';
 import type { DeskAgent, DeskCall } from '../api/types.ts';
@@ -16,12 +17,13 @@ import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { addToQueue, changeSkills } from './agent-dialogs.tsx';
 import { useAlerts } from './alerts.ts';
+import { canStaff } from './assignments.ts';
 import { AgentLink, QueueList } from './links.tsx';
 import { LiveTable, Measured, RowMenu, distinctTitleOf, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
 import { followAgent } from './monitoring.ts';
-import { canSupervise } from './permissions.ts';
+import { canControl, canSupervise } from './permissions.ts';
 import { t as staffingTexts } from './staffing-messages.ts';
 import type { Severity } from './thresholds.ts';
 
@@ -65,7 +67,7 @@ export function AgentTable({ filter, title = common.agents, emptyText = t.noAgen
   const actions = (agent: DeskAgent): VNode => (
     <>
       {canSupervise(session) && <ListenButton app={app} call={connectedCall(agent, calls())} name={titleOf(agent)} />}
-      <RowMenu name={titleOf(agent)} items={() => [...(staffingItems ?? usualStaffingItems)(agent), ...canSupervise(session) ? agentMenuItems(app, agent, calls()) : []]} />
+      <RowMenu name={titleOf(agent)} items={() => [...canStaff(session) ? (staffingItems ?? usualStaffingItems)(agent) : [], ...canSupervise(session) ? agentMenuItems(app, agent, calls()) : []]} />
     </>
   );
   const query: LiveQuery = {
@@ -105,9 +107,13 @@ export function agentMenuItems(app: App, agent: DeskAgent, calls: Calls): (MenuI
   const isLoggedIn = agent.state !== 'logged-out';
   const breakItem = (label: string, reason: string): MenuItem => ({ label, onSelect: () => withErrorToast(() => startBreak(agent, reason)) });
   const onBreak = stateLabels['not-ready'];
-  return [
+  const monitoring = [
     ...monitorMenuItems(app, connectedCall(agent, calls)),
-    isLoggedIn && agent.name !== session.name && { label: t.follow, onSelect: () => followAgent(app, agent.name, 'MONITOR_MODE_LISTEN') },
+    isLoggedIn && agent.name !== session.name && can(session, 'Admin/FollowAgent') && { label: t.follow, onSelect: () => followAgent(app, agent.name, 'MONITOR_MODE_LISTEN') },
+  ];
+  if (!canControl(session)) return monitoring;
+  return [
+    ...monitoring,
     { label: stateLabels.ready, onSelect: () => withErrorToast(() => makeReady(agent)) },
     ...session.breaks.length ? session.breaks.map((reason) => breakItem(`${onBreak}: ${breakLabel(session, reason)}`, reason)) : [breakItem(onBreak, 'break')],
     isLoggedIn && { label: t.logOut, danger: true, onSelect: () => withErrorToast(() => changeAgent(agent.name, 'LOG_OUT')) },

@@ -1,8 +1,8 @@
 // Loads agents' queues and skills. They are not live data, so they are loaded again after each change and at an interval.
-import { useEffect } from 'preact/hooks';
+import { useContext, useEffect } from 'preact/hooks';
 import { can, rpc, type Request } from '../api/client.ts';
-import type { AgentAssignments, ChangeAssignmentsRequest, EndTemporaryAssignmentsRequest, ListAssignmentsRequest, Session, SkillLevel } from '../api/types.ts';
-import { useApp } from '../shell/app-context.ts';
+import type { AgentAssignments, ChangeAssignmentsRequest, EndTemporaryAssignmentsRequest, ListAssignmentsRequest, Session, SkillLevel, StaffingQueue } from '../api/types.ts';
+import { AppContext, useApp } from '../shell/app-context.ts';
 import { formatNumber } from '../ui/format.ts';
 import { useQuery, useRefresh, type Query } from '../ui/hooks.ts';
 import type { Names } from '../ui/names.ts';
@@ -18,13 +18,22 @@ export function canStaff(session: Session): boolean {
 
 /** Loads nothing if `request` is undefined. */
 export function useAssignments(request: Request<ListAssignmentsRequest> | undefined): Query<AgentAssignments[]> {
-  return useReloaded(useQuery(async () => request ? (await rpc('Staffing/ListAssignments', { ...request, page_size: PAGE_SIZE_MAX })).agents : [], [JSON.stringify(request)]));
+  // Dialogs are rendered outside the application's context. Only users who may change assignments can open them.
+  const app = useContext(AppContext);
+  const isEnabled = request && (!app || can(app.session, 'Staffing/ListAssignments'));
+  return useReloaded(useQuery(async () => isEnabled ? (await rpc('Staffing/ListAssignments', { ...request, page_size: PAGE_SIZE_MAX })).agents : [], [JSON.stringify(request)]));
+}
+
+/** Loads the queues with their staffing rules, if they are wanted and the user may see them. */
+export function useStaffingQueues(isWanted: boolean): Query<StaffingQueue[]> {
+  const isEnabled = can(useApp().session, 'Staffing/GetStaffingOptions') && isWanted;
+  return useQuery(async () => isEnabled ? (await rpc('Staffing/GetStaffingOptions')).queues : [], [isEnabled]);
 }
 
 /** Returns whether a team supervisor has only lent agents to a queue. She can watch such a queue, but cannot act on it or on its waiting callers. */
 export function useIsOnlyLentTo(): (queue: string) => boolean {
   const leadsTeams = useApp().session.supervised_teams.length > 0;
-  const { data } = useReloaded(useQuery(async () => leadsTeams ? (await rpc('Staffing/GetStaffingOptions')).queues : [], [leadsTeams]));
+  const { data } = useReloaded(useStaffingQueues(leadsTeams));
   return (queue) => Boolean(data?.some(({ name, may_add_permanently }) => name === queue && !may_add_permanently));
 }
 

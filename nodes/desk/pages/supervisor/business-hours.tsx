@@ -1,7 +1,7 @@
 // Shows which schedules are open and until when, and lets supervisors close them temporarily.
 import type { VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { rpc } from '../api/client.ts';
+import { can, rpc } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { ScheduleInfo } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -13,7 +13,7 @@ import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { titleOf } from './live-table.tsx';
 import { t } from './messages.ts';
-import { canSuperviseTenant } from './permissions.ts';
+import { isTeamSupervisor } from './permissions.ts';
 
 /** The polling interval. Schedule changes are rare and are not pushed to the page. */
 const POLL_MS = 60_000;
@@ -31,7 +31,8 @@ export async function askClosedUntil(title: string): Promise<number | undefined>
 }
 
 export function BusinessHours(): VNode | null {
-  const canSwitch = canSuperviseTenant(useApp().session);
+  const { session } = useApp();
+  const canSwitch = can(session, 'Admin/SwitchSchedule') && !isTeamSupervisor(session);
   const { data, reload } = useQuery(() => rpc('Admin/ListSchedules'), []);
   useEffect(() => {
     const timer = setInterval(reload, POLL_MS);

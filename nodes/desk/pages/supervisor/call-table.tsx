@@ -20,7 +20,7 @@ import { AgentLink, QueueLink } from './links.tsx';
 import { LiveTable, Measured, RowMenu, queueTitle, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { callStateLabels, t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
-import { canSupervise } from './permissions.ts';
+import { canControl, canSupervise } from './permissions.ts';
 
 const DEFAULT_PRIORITY = 5;
 
@@ -57,8 +57,8 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
       <ListenButton app={app} call={call} name={partyOf(call)} />
       <RowMenu name={partyOf(call)} items={() => [
         ...monitorMenuItems(app, call),
-        ...call.talks_since_ms || (call.campaign && call.state === 'calling') || isClickToCallRinging(call) ? [] : waitingCallItems(live, call),
-        { label: t.hangUp, danger: true, onSelect: () => hangUp(call) },
+        ...!canControl(session) || call.talks_since_ms || (call.campaign && call.state === 'calling') || isClickToCallRinging(call) ? [] : waitingCallItems(live, call),
+        canControl(session) && { label: t.hangUp, danger: true, onSelect: () => hangUp(call) },
       ]} />
     </>
   );

@@ -1,5 +1,6 @@
 // The controls with which a row of the call or agent table starts monitoring.
 import type { VNode } from 'preact';
+import { can } from '../api/client.ts';
 import type { DeskCall } from '../api/types.ts';
 import type { App } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
@@ -7,9 +8,9 @@ import type { MenuItem } from '../ui/menu.tsx';
 import { modeLabels, t } from './header-messages.ts';
 import { MODES, monitorCall, ownMonitoring, stopMonitoring, takeOver } from './monitoring.ts';
 
-/** Returns whether another agent is talking in the call. */
+/** Returns whether another agent is talking in the call, and the user may listen. */
 export function canBeMonitored({ session }: App, call: DeskCall | undefined): call is DeskCall {
-  return Boolean(call?.talks_since_ms && call.hands.length && !call.hands.includes(session.name));
+  return can(session, 'Admin/MonitorCall') && Boolean(call?.talks_since_ms && call.hands.length && !call.hands.includes(session.name));
 }
 
 export function monitorMenuItems(app: App, call: DeskCall | undefined): MenuItem[] {

@@ -13,6 +13,7 @@ import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { addAgents } from './add-agents-dialog.tsx';
 import { describeBreach, t as alertTexts } from './alert-messages.ts';
+import { canStaff } from './assignments.ts';
 import { QueueLink, ShortList } from './links.tsx';
 import { Measured } from './live-table.tsx';
 import { t } from './staffing-messages.ts';
@@ -25,7 +26,7 @@ const ALERTS_CHARS_MAX = 70;
 
 export function OtherQueueAlerts(): VNode | null {
   const { session } = useApp();
-  return session.supervised_teams.length > 0 && storesUserSettings(session) ? <AlertTable /> : null;
+  return session.supervised_teams.length > 0 && canStaff(session) && storesUserSettings(session) ? <AlertTable /> : null;
 }
 
 function AlertTable(): VNode | null {

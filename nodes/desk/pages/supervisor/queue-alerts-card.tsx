@@ -14,10 +14,12 @@ import { t, thresholdLabels } from './alert-settings-messages.ts';
 import { QUEUE_METRICS, thresholdsFromApi, type Metric } from './thresholds.ts';
 
 /** `queue` is the queue's name. */
-export function QueueAlertsCard({ queue }: { queue: string }): VNode {
+export function QueueAlertsCard({ queue }: { queue: string }): VNode | null {
   const { session } = useApp();
   const isOnServer = storesUserSettings(session);
   const query = useQuery(async () => isOnServer ? rpc('Alerts/GetAlertSettings', { queue }) : null, [isOnServer, queue]);
+  // Another business unit's queue shares only its statistics.
+  if (query.error?.code === 'PermissionDenied') return null;
   return (
     <section class="card supervisor-alert-card" aria-label={t.alertThresholds}>
       <header>

@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { stateLabels } from '../agent/state-messages.ts';
-import { rpc } from '../api/client.ts';
+import { can, hasScope } from '../api/client.ts';
 import { ALL_QUEUES } from '../api/live-view.ts';
 import { allQueueTitles } from '../api/session-queues.ts';
 import type { AgentAssignments, DeskAgent, DeskQueue } from '../api/types.ts';
@@ -12,19 +12,19 @@ import { useApp } from '../shell/app-context.ts';
 import { useOpenView } from '../shell/live-views.ts';
 import { Button } from '../ui/button.tsx';
 import { formatNumber } from '../ui/format.ts';
-import { useDebounced, useQuery } from '../ui/hooks.ts';
+import { useDebounced } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { addAgents } from './add-agents-dialog.tsx';
 import { changeSkills, membershipItems } from './agent-dialogs.tsx';
 import { AGENTS_VIEW, AgentTable } from './agent-table.tsx';
-import { canStaff, missingSkills, skillLabel, useAssignments, useIsOnlyLentTo } from './assignments.ts';
+import { canStaff, missingSkills, skillLabel, useAssignments, useIsOnlyLentTo, useStaffingQueues } from './assignments.ts';
 import { CallTable } from './call-table.tsx';
 import { ConversationTable } from './conversation-table.tsx';
 import { BackLink, ShortList } from './links.tsx';
 import { NO_FILTER, useLiveCard, type LiveColumn } from './live-table.tsx';
 import { t as supervisorTexts } from './messages.ts';
-import { canSupervise } from './permissions.ts';
+import { canControl, isTeamSupervisor } from './permissions.ts';
 import { QueueAlertsCard } from './queue-alerts-card.tsx';
 import { QueueMenu, openLabel, useQueueFigures } from './queue-table.tsx';
 import { t } from './staffing-messages.ts';
@@ -42,6 +42,7 @@ export function QueuePage({ name }: { name: string }): VNode {
   const { page } = useOpenView(live, 'queues', ALL_QUEUES);
   const queue = page?.queues.find((row) => row.name === name);
   const isOnlyLentTo = useIsOnlyLentTo()(name);
+  const isOutsideUnit = isOnlyLentTo && !isTeamSupervisor(session);
   const isHidden = session.supervised_teams.length > 0 && Object.hasOwn(allQueueTitles(session), name);
   return (
     <div class="page supervisor-page">
@@ -51,20 +52,20 @@ export function QueuePage({ name }: { name: string }): VNode {
         {queue && isText(queue.channel) && <span class="badge info">{channelLabels[queue.channel]}</span>}
         {queue && <span class={queue.open ? 'badge success' : 'badge'}>{openLabel(queue)}</span>}
         {(queue ?? isHidden) && canStaff(session) && <Button icon="plus" variant="primary" onClick={() => addAgents(live, name)}>{t.addAgents}</Button>}
-        {queue && canSupervise(session) && !isOnlyLentTo && <QueueMenu queue={queue} />}
+        {queue && canControl(session) && !isOnlyLentTo && <QueueMenu queue={queue} />}
       </header>
       {!queue && <p class={page ? 'info-box' : 'muted'} role="status">{!page ? common.loading : isHidden ? t.notServed : t.noSuchQueue}</p>}
       {queue && (
         <>
-          {isOnlyLentTo && <p class="info-box">{t.onlyLent}</p>}
+          {isOnlyLentTo && <p class="info-box">{isOutsideUnit ? t.outsideUnit : t.onlyLent}</p>}
           <Figures queue={queue} />
           {isText(queue.channel)
             ? <ConversationTable queue={name} />
-            : <CallTable title={t.waitingCallers} emptyText={t.nobodyWaits} scope={{ queues: [name], search: [WAITING] }} filter={NO_FILTER} />}
+            : !isOutsideUnit && <CallTable title={t.waitingCallers} emptyText={t.nobodyWaits} scope={{ queues: [name], search: [WAITING] }} filter={NO_FILTER} />}
           <TemporaryChanges queue={name} />
           <Members queue={name} />
-          {!isOnlyLentTo && !isText(queue.channel) && <VoicemailTable queue={name} filter={NO_FILTER} />}
-          <QueueToday queue={name} hasText={isText(queue.channel)} />
+          {!isOnlyLentTo && !isText(queue.channel) && hasScope(session, 'voicemail:read') && <VoicemailTable queue={name} filter={NO_FILTER} />}
+          {can(session, 'Admin/GetStats') && <QueueToday queue={name} hasText={isText(queue.channel)} />}
           {!isText(queue.channel) && <WaitAccuracyCard today={queue.wait_accuracy} />}
           {!isOnlyLentTo && <QueueAlertsCard queue={name} />}
         </>
@@ -99,7 +100,7 @@ function Members({ queue }: { queue: string }): VNode {
   const [search, setSearch] = useState('');
   const shown = live.view(AGENTS_VIEW).page?.agents.map(({ name }) => name).sort() ?? [];
   const { data: assignments } = useAssignments(shown.length ? { agents: shown } : undefined);
-  const required = useQuery(() => rpc('Staffing/GetStaffingOptions'), []).data?.queues.find(({ name }) => name === queue)?.required_skills ?? [];
+  const required = useStaffingQueues(true).data?.find(({ name }) => name === queue)?.required_skills ?? [];
 
   const assigned = ({ name }: DeskAgent): AgentAssignments | undefined => assignments?.find((agent) => agent.name === name);
   function skills(row: DeskAgent): VNode | null {

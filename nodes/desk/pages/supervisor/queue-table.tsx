@@ -17,12 +17,12 @@ import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
 import { addAgents, staffOtherQueue } from './add-agents-dialog.tsx';
 import { useAlerts } from './alerts.ts';
-import { useIsOnlyLentTo } from './assignments.ts';
+import { canStaff, useIsOnlyLentTo } from './assignments.ts';
 import { askClosedUntil } from './business-hours.tsx';
 import { QueueLink } from './links.tsx';
 import { CardHeading, Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
-import { canSupervise } from './permissions.ts';
+import { canControl, canSupervise } from './permissions.ts';
 import { t as staffingTexts } from './staffing-messages.ts';
 
 /** The totals and the alerts need all queues anyway, so this table is searched and sorted in the browser. */
@@ -49,8 +49,8 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
 
   const actions = (queue: DeskQueue): VNode => (
     <>
-      <Button icon="plus" variant="plain" label={`${staffingTexts.addAgents}: ${titleOf(queue)}`} onClick={() => addAgents(live, queue.name)} />
-      {!isOnlyLentTo(queue.name) && <QueueMenu queue={queue} />}
+      {canStaff(session) && <Button icon="plus" variant="plain" label={`${staffingTexts.addAgents}: ${titleOf(queue)}`} onClick={() => addAgents(live, queue.name)} />}
+      {canControl(session) && !isOnlyLentTo(queue.name) && <QueueMenu queue={queue} />}
     </>
   );
 
@@ -59,7 +59,7 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   return (
     <section ref={card} class="card supervisor-queues" aria-label={common.queues}>
       <CardHeading title={`${common.queues}: ${formatNumber(found.length)}`}>
-        {page && session.supervised_teams.length > 0 && page.total < Object.keys(allQueueTitles(session)).length && (
+        {page && canStaff(session) && session.supervised_teams.length > 0 && page.total < Object.keys(allQueueTitles(session)).length && (
           <Button icon="plus" onClick={() => staffOtherQueue(live, page.queues.map(({ name }) => name))}>{staffingTexts.staffOtherQueue}</Button>
         )}
       </CardHeading>

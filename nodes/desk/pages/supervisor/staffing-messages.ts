@@ -9,6 +9,11 @@ export const t = defineMessages({
     'Keiner Ihrer Agenten bedient diese Warteschlange. Sie sehen ihre Anrufer, sobald Sie einen hinzugefügt haben.',
     'Никто из ваших операторов не обслуживает эту очередь. Вы увидите её звонки, когда добавите оператора.',
   ],
+  outsideUnit: [
+    'This queue is outside your business unit. You see its statistics and your own agents, but not its callers.',
+    'Diese Warteschlange liegt außerhalb Ihres Geschäftsbereichs. Sie sehen ihre Statistik und Ihre eigenen Agenten, aber nicht ihre Anrufer.',
+    'Эта очередь не относится к вашему подразделению. Вы видите её статистику и своих операторов, но не абонентов.',
+  ],
   onlyLent: [
     'Your agents serve this queue only temporarily. You can watch it, but cannot act on its callers, voicemail or settings.',
     'Ihre Agenten bedienen diese Warteschlange nur befristet. Sie können sie beobachten, aber weder ihre Anrufer noch Voicemails oder Einstellungen bearbeiten.',

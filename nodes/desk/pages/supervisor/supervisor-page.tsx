@@ -1,7 +1,7 @@
 // The Supervisor page: all queues, calls, conversations, agents and open voicemails, with the actions for each. Each queue and agent has its own page below it.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { can, rpc } from '../api/client.ts';
+import { can, hasScope, rpc } from '../api/client.ts';
 import { hasPlanning } from '../api/cluster-version.ts';
 import { Deviations } from '../planning/deviations.tsx';
 import { useApp } from '../shell/app-context.ts';
@@ -64,13 +64,13 @@ function Overview(): VNode {
       <OtherQueueAlerts />
       <QueueTable filter={filter} />
       {!filter.onlyAlerts && <TemporaryChanges />}
-      {!filter.onlyAlerts && hasPlanning(session) && <Deviations search={filter.search} />}
+      {!filter.onlyAlerts && hasPlanning(session) && can(session, 'Shifts/ListAdherenceDeviations') && <Deviations search={filter.search} />}
       <div class="supervisor-columns">
         <CallTable filter={filter} />
         <AgentTable filter={filter} />
       </div>
       {!filter.onlyAlerts && <ConversationTable />}
-      {!filter.onlyAlerts && <VoicemailTable filter={filter} />}
+      {!filter.onlyAlerts && hasScope(session, 'voicemail:read') && <VoicemailTable filter={filter} />}
       <BusinessHours />
     </div>
   );

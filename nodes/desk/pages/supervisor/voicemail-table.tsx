@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { callBack, setVoicemailState } from '../agent/voicemail-actions.ts';
 import { VoicemailPlayer } from '../agent/voicemail-player.tsx';
+import { can } from '../api/client.ts';
 import { searchTerms } from '../api/live-view.ts';
 import type { VoicemailInfo } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
@@ -17,7 +18,6 @@ import { askForAgent } from './agent-picker.tsx';
 import { AgentLink, QueueLink } from './links.tsx';
 import { LiveTable, RowMenu, queueTitle, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t, voicemailStateLabels } from './messages.ts';
-import { canSupervise } from './permissions.ts';
 
 const callerOf = (voicemail: VoicemailInfo): string => voicemail.caller || t.unknownCaller;
 
@@ -51,7 +51,7 @@ export function VoicemailTable({ filter, queue }: { filter: RowFilter, queue?: s
     <LiveTable title={t.voicemail} emptyText={t.noVoicemail} viewId="voicemails" filter={filter}
       query={{ table: 'VIEW_TABLE_VOICEMAILS', queues: queue ? [queue] : [], search: searchTerms(filter.search, voicemailStateLabels) }}
       rows={(page) => page.voicemails} rowKey={(voicemail) => String(voicemail.id)} columns={columns} initialSort={{ column: 1 }}
-      actions={canSupervise(session) ? actions : undefined} />
+      actions={can(session, 'Messages/Change') ? actions : undefined} />
   );
 }
 

@@ -1,5 +1,6 @@
 // Turns identifiers into the display names (titles) that users know. Every page uses this module, whatever the user's role.
 import { useContext, useMemo } from 'preact/hooks';
+import { hasScope } from '../api/client.ts';
 import { documentTitles } from '../api/document-titles.ts';
 import { allQueueTitles } from '../api/session-queues.ts';
 import { locale } from '../i18n.ts';
@@ -26,8 +27,9 @@ const collator = new Intl.Collator(locale, { numeric: true });
 export function useNames(): Names {
   const app = useContext(AppContext);
   if (app) documentTitles.setUser(loginName(app.session));
-  // An auditor's live updates contain no agents.
-  const [agentTitles, queueTitles] = [app?.session.role === 'auditor' ? undefined : app?.live.titles, app && allQueueTitles(app.session)];
+  // The live updates contain no agents for an auditor, or for a custom role without live calls.
+  const hasLiveAgents = app && app.session.role !== 'auditor' && hasScope(app.session, 'calls:read');
+  const [agentTitles, queueTitles] = [hasLiveAgents ? app.live.titles : undefined, app && allQueueTitles(app.session)];
   const voiceQueues = app?.session.queues;
   const changes = useChanges(agentTitles) + useChanges(documentTitles);
 

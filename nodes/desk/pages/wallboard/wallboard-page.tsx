@@ -1,6 +1,7 @@
 // The wallboard, which shows queues and agents to a whole room.
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { can } from '../api/client.ts';
 import { storesUserSettings } from '../api/cluster-version.ts';
 import type { LiveView } from '../api/live-view.ts';
 import { allQueueTitles } from '../api/session-queues.ts';
@@ -9,7 +10,7 @@ import { useApp, useLiveState } from '../shell/app-context.ts';
 import { useOpenView } from '../shell/live-views.ts';
 import { sectionTitles, t as shell } from '../shell/messages.ts';
 import { queueBreaches } from '../supervisor/browser-thresholds.ts';
-import { canSuperviseTenant } from '../supervisor/permissions.ts';
+import { isTeamSupervisor } from '../supervisor/permissions.ts';
 import { breachesOf } from '../supervisor/thresholds.ts';
 import { Button } from '../ui/button.tsx';
 import { showDialog } from '../ui/dialog.tsx';
@@ -85,7 +86,7 @@ function Wallboard({ initial }: { initial: WallboardSettings }): VNode {
             <p class="banner" role="alert"><Icon name="warning" /><span>{shell.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</span></p>
           )}
           {pages > 1 && <p class="muted">{page + 1} / {pages}</p>}
-          {canSuperviseTenant(session) && <Button icon="monitor" variant="plain" onClick={manageLinks}>{t.links}</Button>}
+          {can(session, 'Desk/SetScreen') && !isTeamSupervisor(session) && <Button icon="monitor" variant="plain" onClick={manageLinks}>{t.links}</Button>}
           <Button icon="settings" variant="plain" onClick={editSettings}>{t.settings}</Button>
           {document.fullscreenEnabled && <Button icon="fullScreen" variant="plain" shortcut="f" onClick={toggleFullScreen}>{t.fullScreen}</Button>}
         </header>

@@ -2,8 +2,8 @@
 export const USER_HELP: Record<string, readonly [de: string, ru: string]> = {
   'agent.ha1_md5': ['Der MD5-Hash (HA1), den „cordctl get“ statt des Passworts ausgibt.', 'Хеш MD5 (HA1), который «cordctl get» выводит вместо пароля.'],
   'agent.ha1_sha256': ['Der SHA-256-Hash (HA1), den „cordctl get“ statt des Passworts ausgibt.', 'Хеш SHA-256 (HA1), который «cordctl get» выводит вместо пароля.'],
-  'agent.excluded_queues': ['Die Warteschlangen des Teams, die dieser Agent nicht bedient.', 'Очереди команды, которые этот оператор не обслуживает.'],
-  'agent.excluded_skills': ['Die Skills des Teams, die dieser Agent nicht hat.', 'Навыки команды, которых у этого оператора нет.'],
+  'agent.excluded_queues': ['Die Warteschlangen des Teams oder Routing-Profils, die dieser Agent nicht bedient.', 'Очереди команды или профиля маршрутизации, которые этот оператор не обслуживает.'],
+  'agent.excluded_skills': ['Die Skills des Teams oder Routing-Profils, die dieser Agent nicht hat.', 'Навыки команды или профиля маршрутизации, которых у этого оператора нет.'],
   'agent.start': ['Der Status beim Anlegen des Agenten. Spätere Änderungen wirken sich nicht aus.', 'Статус при создании оператора. Последующие изменения на него не влияют.'],
   'agent.ring_all_contacts': ['Andernfalls klingelt nur das zuletzt registrierte Telefon.', 'Иначе звонит только телефон, зарегистрированный последним.'],
   'agent.srtp': ['Ob Gespräche mit den Telefonen des Agenten verschlüsselt werden.', 'Шифруется ли звук на телефонах оператора.'],
