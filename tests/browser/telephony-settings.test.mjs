@@ -10,7 +10,7 @@ import { fieldsOf } from '../../nodes/desk/pages/config/schema.ts';
 import { needsPasswordAgain, requestedRealm, withRealm, withUsualLogin } from '../../nodes/desk/pages/setup/trunk-fields.ts';
 
 /** @type {(version: number) => any} */
-const sessionAt = (version) => ({ name: 'anna', tenant: '', cluster_version: version, queues: { sales: 'Sales' }, destinations: { 'old-ivr': 'Old IVR', interpreter: '' } });
+const sessionAt = (version) => ({ name: 'anna', role: 'admin', tenant: '', cluster_version: version, queues: { sales: 'Sales' }, destinations: { 'old-ivr': 'Old IVR', interpreter: '' } });
 
 test('nothing is offered before the upgrade is finished', () => {
   /** @param {number} version */

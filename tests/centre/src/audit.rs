@@ -1,14 +1,18 @@
 //! Copies what Cordboard has stored about the day into the ledger, where the verdicts compare it with
 //! what the callers noted.
 
-use std::{collections::BTreeMap, process::Command};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::Command,
+};
 
 use anyhow::{Context as _, bail, ensure};
 use tests::{fixtures::conversation_fixture::ConversationClient, http_client};
 
 use crate::{
-    installation::{Installation, SMS_CALLBACK_KEY, WEB_PORT, retry},
+    installation::{Installation, SMS_CALLBACK_KEY, UNITS, WEB_PORT, retry, unit_of},
     ledger::{Entry, Event, Ledger, OPERATOR},
+    options::Options,
     sandbox::SCRATCH,
     verdicts,
 };
@@ -87,6 +91,70 @@ pub(crate) fn review_security(installation: &Installation, ledger: &Ledger) {
         let problem = result.err().map(|error| format!("{error:#}")).unwrap_or_default();
         ledger.write(OPERATOR, Event::Reviewed { problem });
     }
+}
+
+/// Checks that each unit's supervisor finds the calls of the unit's queues and agents, and no others.
+pub(crate) fn review_units(
+    installation: &Installation,
+    options: &Options,
+    api: &ConversationClient,
+    ledger: &Ledger,
+) {
+    for (unit, queues) in UNITS {
+        let agents = options.agents().filter(|agent| unit_of(agent.queues) == Some(unit));
+        let agents = agents.map(|agent| agent.name).collect::<Vec<_>>().join("','");
+        let calls = |condition: &str| {
+            let sql = format!(
+                "SELECT call_id FROM contact_segments WHERE {condition} AND (queue IN ('{}') OR agent IN ('{agents}'))",
+                queues.join("','")
+            );
+            anyhow::Ok(
+                installation
+                    .database
+                    .query(&sql)?
+                    .lines()
+                    .map(str::to_owned)
+                    .collect::<BTreeSet<_>>(),
+            )
+        };
+
+        let review = || {
+            let seen = calls_of_unit(installation, api, unit)?;
+            // A call that has only rung at one of the unit's phones may or may not be the unit's.
+            let (required, allowed) = (calls("kind IN ('queue', 'talk')")?, calls("TRUE")?);
+            let (missed, foreign) = (&required - &seen, &seen - &allowed);
+            ensure!(!seen.is_empty() && missed.is_empty(), "the unit {unit} misses {missed:?}");
+            ensure!(foreign.is_empty(), "the unit {unit} sees {foreign:?}");
+            Ok(())
+        };
+        let problem = review().err().map(|error| format!("{error:#}")).unwrap_or_default();
+        ledger.write(OPERATOR, Event::Reviewed { problem });
+    }
+}
+
+fn calls_of_unit(
+    installation: &Installation,
+    api: &ConversationClient,
+    unit: &str,
+) -> anyhow::Result<BTreeSet<String>> {
+    let create = format!("token create {unit} --role supervisor --unit {unit}");
+    let created = installation.cluster.cordctl(&create)?;
+    let credentials =
+        format!("Authorization: Bearer {}", created["token"].as_str().unwrap_or_default());
+    let supervisor = ConversationClient { credentials, ..api.clone() };
+
+    let (mut calls, mut token) = (BTreeSet::new(), String::new());
+    for _ in 0..100 {
+        let path = format!("/contacts?page_size=1000&page_token={token}");
+        let page = retry("the unit's contacts are listed", || supervisor.get(&path))?;
+        let contacts = page["contacts"].as_array().into_iter().flatten();
+        calls.extend(contacts.filter_map(|it| Some(it["call_id"].as_str()?.to_owned())));
+        page["next_page_token"].as_str().unwrap_or_default().clone_into(&mut token);
+        if token.is_empty() {
+            break;
+        }
+    }
+    Ok(calls)
 }
 
 /// `lengths_ms` has the recordings that were downloaded already.

@@ -54,6 +54,9 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
     )?;
     audit::copy_history(&installation, token, ledger)?;
     audit::review_security(&installation, ledger);
+    if options.former.is_none() {
+        audit::review_units(&installation, options, &stage.api, ledger);
+    }
     audit::copy_quality_reports(&stage.api, ledger)
 }
 

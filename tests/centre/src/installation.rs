@@ -8,6 +8,7 @@ mod homes;
 mod prometheus;
 mod sbc;
 mod services;
+mod units;
 
 use std::{
     collections::BTreeMap,
@@ -31,6 +32,7 @@ pub(crate) use self::{
     prometheus::PROMETHEUS_PORT,
     sbc::{CUSTOMERS_PORT, set_gateway_enabled, wait_for_gateways},
     services::Services,
+    units::{UNITS, unit_of},
 };
 use crate::options::Options;
 

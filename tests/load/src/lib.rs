@@ -175,6 +175,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("first-page", &real_browsers::first_page)?;
     scenario("logins", &login_benchmark::run)?;
     scenario("whole-centre", &whole_centre_benchmark::run)?;
+    scenario("units", &whole_centre_benchmark::business_units::run)?;
     scenario("legs", &webrtc_cpu_benchmark::run)?;
     // The `centre` scenario, which configures a contact centre of maximum size, takes minutes and
     // runs only on request.

@@ -1,6 +1,7 @@
 //! Benchmarks a whole contact centre: agents, supervisors and wallboards with open tabs, calls in a
 //! steady state, recordings, PostgreSQL and webhooks. At the end, one of two desk servers is killed.
 
+pub(super) mod business_units;
 mod call_traffic;
 mod centre_config;
 mod event_latency;

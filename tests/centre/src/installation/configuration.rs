@@ -7,7 +7,7 @@ use tests::{
     audio::test_tones::write_wav, fixtures::database_fixture::SMPP_PASSWORD, servers::mail_servers,
 };
 
-use super::{Cluster, Installation, Services, retry, services::SERVICES_HOST};
+use super::{Cluster, Installation, Services, retry, services::SERVICES_HOST, units};
 use crate::{
     ledger::Phone,
     options::Options,
@@ -43,6 +43,7 @@ pub(crate) fn configure(
         .replace("$TRANSPORT", &options.transport)
         .replace("$SMS_HTTP_PORT", &services.sms.http.port().to_string())
         .replace("$SMPP_PORT", &services.sms.smpp_port.to_string());
+    let fixed = if cluster.is_current { units::divide(fixed) } else { fixed };
     let logins = services.mail.password_logins().replace("127.0.0.1", SERVICES_HOST);
     let logins = logins.replace("tls: none", "tls: starttls");
     let mut documents = vec![fixed, services.mail.inbox(&logins, ""), schedule(0, 1)];
@@ -56,6 +57,9 @@ pub(crate) fn configure(
         });
         for skill in agent.skills {
             document["skills"][*skill] = json!(80);
+        }
+        if let Some(unit) = units::unit_of(agent.queues).filter(|_| cluster.is_current) {
+            document["unit"] = json!(unit);
         }
         if agent.phone == Phone::Baresip {
             document["start"] = json!("ready");

@@ -64,6 +64,7 @@ Scenarios:
   first-page  Time to load the login page and an agent's desk in a browser
   logins      Rate and CPU of password logins from one address, and throttling of guesses
   whole-centre      CPU, memory and latency of a whole centre with open tabs, and recovery from a killed desk server
+  units       CPU of lists and live views with 10,000 agents, with and without 50 business units
   legs        Gateway CPU per call leg for WebRTC, SRTP and plain RTP
   centre      Time to configure, change, query and restart a very large contact centre";
 

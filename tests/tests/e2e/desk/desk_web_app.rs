@@ -6,6 +6,7 @@ mod admin;
 mod agent;
 mod alerts;
 mod api_reference;
+mod business_units;
 mod campaigns;
 mod channel_reports;
 mod chat_widget;

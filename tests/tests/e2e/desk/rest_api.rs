@@ -147,6 +147,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     delete_personal_data(&centre.api, &call)?;
     request_callback(&centre.api)?;
     set_up_sso(&centre)?;
+    schedule_tenant_deletion(&centre.api)?;
 
     // These need an SMTP server or an OIDC provider.
     let untested = centre.api.untested();
@@ -692,6 +693,14 @@ fn read_as_another_tenant(
     Ok(())
 }
 
+fn schedule_tenant_deletion(api: &CheckedClient) -> anyhow::Result<()> {
+    api.check(r#"POST /tenants/acme/delete {"dry_run": true}"#, "/deletion/state", "active")?;
+    api.expect(200, "POST /tenants/acme/delete {}")?;
+    api.check("GET /tenant-deletions", "/deletions/0/state", "suspended")?;
+    api.expect(200, "POST /tenants/acme/cancel-deletion {}")?;
+    api.check("GET /tenant-deletions", "/deletions", json!([])).map(drop)
+}
+
 fn set_up_sso(Centre { cluster, api, .. }: &Centre) -> anyhow::Result<()> {
     let store = r#"PUT /sso/secret {"secret": "hush"}"#;
     api.expect(409, store)?;
@@ -741,9 +750,13 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 fn examples_in_the_manual_work() -> anyhow::Result<()> {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let mut pages = String::new();
-    for page in ["http-api.md", "api-retries.md", "change-feed.md", "scim.md", "api-tokens.md"] {
-        pages += &fs::read_to_string(docs.join(page))?;
+    for page in ["http-api", "api-retries", "change-feed", "scim", "api-tokens", "business-units"] {
+        pages += &fs::read_to_string(docs.join(format!("{page}.md")))?;
     }
+    let tenants = fs::read_to_string(docs.join("tenants.md"))?;
+    let deletion = tenants.split("\n## ").find(|it| it.starts_with("Delete a tenant"));
+    pages += deletion.context("tenants.md has no such section")?;
+
     let binary = binary("cordboard")?;
     let mut shell =
         DocCommandShell::open(binary.parent().context("the binary has no parent")?, &[])?;

@@ -2,9 +2,11 @@
 
 mod audit_review;
 mod browser;
+mod business_units;
 mod login_policy;
 mod mtls_certificates;
 mod secret_protection;
+mod tenant_deletion;
 pub(crate) mod tenant_isolation;
 mod tenant_quarantine;
 mod user_identity;

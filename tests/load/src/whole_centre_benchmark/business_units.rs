@@ -1,0 +1,182 @@
+//! Compares the CPU time of lists and live views in two clusters, of which one has 50 business units.
+//!
+//! A unit's supervisor is compared with a supervisor who leads the same teams.
+
+use std::{
+    fmt::Write as _,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+
+use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
+use serde_json::{Map, Value, json};
+use tests::benchmark_statistics::{median, ratio, round};
+
+use super::{
+    centre_config::PASSWORD,
+    simulated_tabs::{Crowd, Page, Tab},
+};
+use crate::{
+    LoadTestOptions,
+    desk_client::{Credentials, DeskClient, with_retries},
+    load_test_cluster::{CallAnswerTiming, LoadTestCluster},
+    measurements::poll_until,
+    role_usage::RoleMeter,
+};
+
+const UNITS: usize = 50;
+const TEAMS_PER_UNIT: usize = 4;
+const AGENTS_PER_TEAM: usize = 50;
+const PAIRS: usize = 7;
+/// Each list's method, and how often each supervisor requests it in one measurement.
+const LISTS: [(&str, usize); 2] = [("Admin/ListAgents", 2), ("Admin/ListQueues", 12)];
+/// In one measurement of live views, an agent of each unit changes state this many times.
+const STATE_CHANGES: usize = 16;
+const STATE_CHANGE_INTERVAL: Duration = Duration::from_millis(250);
+/// The names of the supervisors begin with these. There is one of each kind for each unit.
+const SUPERVISORS: [&str; 2] = ["unit", "tenant"];
+
+struct Centre {
+    desk: DeskClient,
+    meter: RoleMeter,
+    crowd: Arc<Crowd>,
+    /// The sessions of each kind of [`SUPERVISORS`].
+    sessions: [Vec<Credentials>; 2],
+    _cluster: LoadTestCluster,
+}
+
+pub(crate) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let start = |has_units| {
+        let (cluster, _) = LoadTestCluster::start(options, CallAnswerTiming::OnAgent, 0)?;
+        cluster.apply_documents(&config_yaml(has_units)?)?;
+        runtime.block_on(Centre::log_in(cluster))
+    };
+    let centres = [start(false)?, start(true)?];
+    runtime.block_on(measure(&centres))
+}
+
+async fn measure(centres: &[Centre; 2]) -> anyhow::Result<Value> {
+    let mut report = Map::new();
+    for (kind, name) in SUPERVISORS.into_iter().enumerate() {
+        for (method, times) in LISTS {
+            let list = async |centre: &Centre| centre.list(kind, method, times).await;
+            report.insert(format!("{name}_supervisor {method}"), compare(centres, list).await?);
+        }
+    }
+
+    // The tabs of the units stay open when those of the whole tenant are added.
+    for (kind, name) in SUPERVISORS.into_iter().enumerate() {
+        try_join_all(centres.iter().map(|centre| centre.open_tabs(kind))).await?;
+        let views = compare(centres, async |centre: &Centre| centre.change_states().await);
+        report.insert(format!("{name}_supervisor live views"), views.await?);
+    }
+    Ok(report.into())
+}
+
+/// Does the same work in both centres in turn, after one round to warm up.
+async fn compare(
+    centres: &[Centre; 2],
+    work: impl AsyncFn(&Centre) -> anyhow::Result<()>,
+) -> anyhow::Result<Value> {
+    let mut pairs = Vec::new();
+    for pair in 0..=PAIRS {
+        let mut seconds = [0.0; 2];
+        for index in [pair % 2, 1 - pair % 2] {
+            let before = centres[index].meter.sample()?;
+            work(&centres[index]).await?;
+            seconds[index] = centres[index].meter.since(&before)?.of_product();
+        }
+        pairs.extend((pair > 0).then_some((seconds[0], seconds[1])));
+        // This lets the sessions' rate limits recover.
+        tokio::time::sleep(Duration::from_secs(2)).await;
+    }
+    let without_units = round(median(pairs.iter().map(|pair| pair.0).collect()));
+    Ok(json!({ "cpu_s_without_units": without_units, "ratio": ratio(&pairs) }))
+}
+
+impl Centre {
+    async fn log_in(cluster: LoadTestCluster) -> anyhow::Result<Self> {
+        let desk = DeskClient::new(cluster.desk.context("dev.json lists no desk server")?)?;
+        let mut sessions = [Vec::new(), Vec::new()];
+        for (kind, sessions) in SUPERVISORS.iter().zip(&mut sessions) {
+            for name in (0..UNITS).map(|unit| format!("{kind}{unit}")) {
+                sessions.push(with_retries(async || desk.log_in(&name, PASSWORD).await).await?);
+            }
+        }
+        let crowd = Arc::new(Crowd { desks: vec![desk.clone()].into(), ..Crowd::default() });
+        Ok(Self {
+            desk,
+            meter: RoleMeter::of_cluster(&cluster),
+            crowd,
+            sessions,
+            _cluster: cluster,
+        })
+    }
+
+    async fn list(&self, kind: usize, method: &str, times: usize) -> anyhow::Result<()> {
+        for session in self.sessions[kind].iter().cycle().take(UNITS * times) {
+            self.desk.rpc(session, method, &json!({})).await?;
+        }
+        Ok(())
+    }
+
+    async fn open_tabs(&self, kind: usize) -> anyhow::Result<()> {
+        for (number, session) in (kind * UNITS..).zip(&self.sessions[kind]) {
+            Tab::open(&self.crowd, number, Page::Supervisor, session.clone());
+        }
+        let are_live = async || Ok(self.crowd.live.load(Relaxed) == (kind + 1) * UNITS);
+        let are_live = poll_until(Duration::from_secs(60), STATE_CHANGE_INTERVAL, are_live).await?;
+        ensure!(are_live, "tabs get no data: {:?}", self.crowd.errors.take());
+        Ok(())
+    }
+
+    async fn change_states(&self) -> anyhow::Result<()> {
+        for step in 0..STATE_CHANGES {
+            let change = ["AGENT_CHANGE_NOT_READY", "AGENT_CHANGE_READY"][step % 2];
+            let changes = self.sessions[1].iter().enumerate().map(async |(unit, session)| {
+                let request =
+                    json!({ "name": format!("agent{unit}-0-{}", step / 2), "change": change });
+                self.desk.rpc(session, "Admin/ChangeAgent", &request).await
+            });
+            let (changed, ()) =
+                tokio::join!(try_join_all(changes), tokio::time::sleep(STATE_CHANGE_INTERVAL));
+            changed?;
+        }
+        Ok(())
+    }
+}
+
+fn config_yaml(has_units: bool) -> anyhow::Result<String> {
+    let mut text = String::new();
+    for unit in 0..UNITS {
+        let field = if has_units { format!(", unit: u{unit}") } else { String::new() };
+        let teams: Vec<String> = (0..TEAMS_PER_UNIT).map(|team| format!("{unit}-{team}")).collect();
+        for team in &teams {
+            writeln!(text, "--- {{ kind: Queue, name: q{team}{field} }}")?;
+            writeln!(text, "--- {{ kind: Team, name: t{team}, queues: [q{team}]{field} }}")?;
+            for agent in 0..AGENTS_PER_TEAM {
+                let phone = "contact: 'sip:agent@127.0.0.1:9', start: ready";
+                writeln!(
+                    text,
+                    "--- {{ kind: Agent, name: agent{team}-{agent}, team: t{team}, {phone} }}"
+                )?;
+            }
+        }
+
+        let supervisor = format!("kind: Agent, role: supervisor, password: {PASSWORD}");
+        writeln!(text, "--- {{ {supervisor}, name: tenant{unit} }}")?;
+        if has_units {
+            writeln!(text, "--- {{ kind: Unit, name: u{unit} }}")?;
+            writeln!(text, "--- {{ {supervisor}, name: unit{unit}, role_units: u{unit} }}")?;
+        } else {
+            writeln!(
+                text,
+                "--- {{ {supervisor}, name: unit{unit}, leads: [t{}] }}",
+                teams.join(", t")
+            )?;
+        }
+    }
+    Ok(text)
+}
