@@ -125,6 +125,14 @@ impl AuthenticatedUser {
         }
     }
 
+    /// Returns whether another user has their role for the whole tenant, or for one of this user's units.
+    pub fn shares_unit_with(&self, name: &str) -> bool {
+        let theirs = self.colleague(name).map(|it| RoleLimits::of_user(&self.documents, it).units);
+        theirs.is_some_and(|theirs| {
+            theirs.is_empty() || theirs.iter().any(|it| self.units().contains(it))
+        })
+    }
+
     /// Returns whether a document has no unit, or one in which the user works or has their role.
     pub fn works_for_unit_of(&self, kind: &str, name: &str) -> bool {
         let unit_of = |kind, name| self.documents.unit_named(kind, self.tenant.wire_name(), name);

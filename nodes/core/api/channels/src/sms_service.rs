@@ -23,10 +23,10 @@ use node_api::{
 use node_api_history::history_service::visibility;
 use node_tasks::sms_delivery::{SmsTasks, SmsTenant};
 use proto::v1::{
-    GetSmsRequest, ListSmsProvidersRequest, ListSmsRequest, ListSmsTemplatesRequest,
-    ReviewSmsRequest, RevokePermits, SendSmsRequest, SmsCallbackReply, SmsCallbackRequest,
-    SmsEnqueue, SmsInbound, SmsMessage, SmsMessageList, SmsProviderList, SmsProviderStatus,
-    SmsReview, SmsTask, SmsTemplate, SmsTemplateInfo, SmsTemplateList,
+    GetCallRequest, GetSmsRequest, ListSmsProvidersRequest, ListSmsRequest,
+    ListSmsTemplatesRequest, ReviewSmsRequest, RevokePermits, SendSmsRequest, SmsCallbackReply,
+    SmsCallbackRequest, SmsEnqueue, SmsInbound, SmsMessage, SmsMessageList, SmsProviderList,
+    SmsProviderStatus, SmsReview, SmsTask, SmsTemplate, SmsTemplateInfo, SmsTemplateList,
     sms_operation::Kind as Operation, sms_server,
 };
 use tokio::task::spawn_blocking;
@@ -62,9 +62,19 @@ impl sms_server::Sms for SmsService {
     ) -> Result<Response<SmsMessage>, Status> {
         let tenant = self.tenant(TenantScope::of(&request)?).await?;
         let template = &request.get_ref().template;
-        if !TenantAccessLevel::of(&request).may_send("SmsTemplate", template) {
+        let access = TenantAccessLevel::of(&request);
+        if !access.may_send("SmsTemplate", template) {
             return Err(not_found_status("SMS template", template, "get sms-templates"));
         }
+        // The message would appear in the history of the call's unit.
+        if request.get_ref().call_id != 0 && !access.units().is_empty() {
+            let call = GetCallRequest { call: format!("{:016x}", request.get_ref().call_id) };
+            let querier = ClusterQuerier { shards: self.tasks.shards.clone() };
+            if let Ok((_, call)) = Box::pin(querier.call(&TenantScope::of(&request)?, call)).await {
+                access.require_call(&call)?;
+            }
+        }
+
         let sent_by = user_name(&request);
         let request = request.into_inner();
         let message = SmsMessage { sent_by, ..compose(&tenant, &request)? };

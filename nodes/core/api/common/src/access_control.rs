@@ -224,7 +224,11 @@ impl TenantAccessLevel {
     /// Returns `PermissionDenied` otherwise.
     pub fn require_queue_control(&self, name: &str) -> Result<(), Status> {
         self.require_queue(name)?;
-        self.require(self.controls_queue(name), "a queue that their agents serve only temporarily")
+        let what = match self.has_callers_of(name) {
+            true => "a queue that their agents serve only temporarily",
+            false => "the queue of another business unit",
+        };
+        self.require(self.controls_queue(name), what)
     }
 
     /// Requires that the client may add a callback to a queue. An agent may not, because the callback

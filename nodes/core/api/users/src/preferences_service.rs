@@ -49,10 +49,15 @@ impl preferences_server::Preferences for PreferencesService {
     ) -> Result<Response<SavedReportList>, Status> {
         let user = logged_in(&request)?;
         require_cluster_feature(&self.shards, FEATURE).await?;
-        let local = |_| {
-            self.read(user, |directory, tenant, user| SavedReportList {
-                reports: directory.saved_reports(tenant, user),
-            })
+        let local = |_| async {
+            let read = |directory: &Directory, tenant: TenantName<&str>, user: &str| {
+                SavedReportList { reports: directory.saved_reports(tenant, user) }
+            };
+            let mut list = self.read(Arc::clone(&user), read).await?;
+            list.get_mut()
+                .reports
+                .retain(|it| user.units().is_empty() || user.shares_unit_with(&it.owner));
+            Ok(list)
         };
         let remote = |channel, request| async move {
             PreferencesClient::new(channel).list_saved_reports(request).await

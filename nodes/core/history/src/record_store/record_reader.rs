@@ -271,6 +271,8 @@ impl RecordReader {
             self.cursor.advance_to(key);
             page.read += 1;
             match Record::decode(bytes.as_slice()) {
+                // A deleted tenant's record is blank. One of an unknown kind has further bytes.
+                Ok(record) if record.kind.is_none() && record.encoded_len() == bytes.len() => {}
                 Ok(record) if self.filter.matches(&record) => page.records.push(record),
                 Ok(_) => {}
                 Err(error) => {

@@ -164,6 +164,21 @@ impl Directory {
         }
     }
 
+    /// Ends the passwords and sessions of the users whom an identity provider has given a role beyond
+    /// their unit. A unit's admin may have set those, and nobody has reviewed the change.
+    pub(super) fn follow_promotions(&mut self, changes: &[UserChange]) {
+        for change in changes {
+            let users = change.before.as_deref().zip(change.after.as_deref());
+            if users.is_some_and(|(old, new)| self.documents.outgrows_unit(old, new)) {
+                let (tenant, name) = change.tenant_and_name();
+                self.login_passwords.end(tenant, name, self.at_ms);
+                self.password_links.remove(name);
+                self.accounts.totp_seeds.remove(name);
+                self.revoked_sessions.revoke(name.to_owned(), 0, self.at_ms);
+            }
+        }
+    }
+
     /// Audits the changes of login policies, which auditors cannot read in the configuration.
     pub(super) fn follow_policies(&mut self, before: &DocumentStore, by: &str) {
         let centres = before.of_kind_named("Centre").chain(self.documents.of_kind_named("Centre"));

@@ -97,7 +97,7 @@ fn warning(
 }
 
 /// Returns the field and the value of a document's caller ID or sender.
-fn presented_number(document: &Document) -> Option<(&'static str, &str)> {
+pub(crate) fn presented_number(document: &Document) -> Option<(&'static str, &str)> {
     let (field, number) = match document.kind.as_ref()? {
         Kind::Agent(agent) => ("number", &agent.number),
         Kind::Centre(centre) => ("number", &centre.number),
@@ -114,6 +114,15 @@ fn foreign_number<'a>(
     tenant: &str,
     caller_id: &str,
 ) -> Option<&'a Document> {
+    number_of(store, tenant, caller_id).filter(|number| number.tenant != tenant)
+}
+
+/// Returns the Number document that receives the calls to a caller ID.
+pub(crate) fn number_of<'a>(
+    store: &'a DocumentStore,
+    tenant: &str,
+    caller_id: &str,
+) -> Option<&'a Document> {
     let countries = documents_of(store, "Country").filter_map(|document| match &document.kind {
         Some(Kind::Country(country)) => Some(country),
         _ => None,
@@ -126,5 +135,5 @@ fn foreign_number<'a>(
         let name = DocumentKind::of(number).map_or("", |(_, name)| name);
         (e164_number(store, &number.tenant, name).is_some(), number.tenant == tenant)
     };
-    numbers.max_by_key(rank).filter(|number| number.tenant != tenant)
+    numbers.max_by_key(rank)
 }

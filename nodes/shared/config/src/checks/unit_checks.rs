@@ -33,7 +33,7 @@ pub(crate) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError
     errors.collect()
 }
 
-/// Warns about each user of a unit who gets a role for the whole tenant, or who loses a custom role.
+/// Warns about each user of a unit who gets a role beyond it, or who loses a custom role.
 pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
     let warnings = change.incoming.iter().filter_map(|parsed| {
         let new = agent_in(&parsed.document).filter(|it| is_above_agent(it.role()))?;
@@ -46,6 +46,8 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
         let is_in_unit = || !change.after.unit_of(&parsed.document).is_empty();
         let message = if is_for_tenant && (was_limited || is_new_role && is_in_unit()) {
             format!("the user now has the role {role} for the whole tenant, not only for a unit")
+        } else if change.after.outgrows_unit(before?, &parsed.document) {
+            format!("the user gets the role {role} beyond their unit, whose admins may know their password")
         } else if new.custom_role.is_empty() && !old?.custom_role.is_empty() {
             format!("the user loses the custom role, and now has the whole role {role}")
         } else {

@@ -109,6 +109,18 @@ impl DocumentStore {
         }
     }
 
+    /// Returns whether a change gives a user whom a unit's admins have managed a role beyond that unit.
+    /// Those admins may know the user's password.
+    #[must_use]
+    pub fn outgrows_unit(&self, before: &Document, after: &Document) -> bool {
+        let unit = [self.unit_of(before).to_owned()];
+        let reaches_beyond = |user: &Document| {
+            agent_in(user).is_some_and(|agent| is_above_agent(agent.role()))
+                && role_units(self, user) != unit
+        };
+        !unit[0].is_empty() && !reaches_beyond(before) && reaches_beyond(after)
+    }
+
     /// Returns the scopes of a user's custom role. An empty list means the whole role.
     #[must_use]
     pub fn scopes_of<'a>(&'a self, user: &Document) -> &'a [String] {

@@ -8,6 +8,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use api_types::v1::{Document, DocumentError, document::Kind};
 
 use super::{ConfigChangePlan, document_deletion::is_cleanup};
+use crate::checks::caller_id_ownership::{number_of, presented_number};
 use crate::checks::secret_references::{documents_with_secrets, secret_destinations};
 use crate::documents::audio_prompt_yaml::is_built_in;
 use crate::model::{
@@ -103,6 +104,8 @@ impl Boundary<'_> {
             .or_else(|| self.ownership_problem(key.kind, new))
             .or_else(|| old.is_none().then(|| self.name_problem(key, &new.tenant))?)
             .or_else(|| self.extension_problem(old, new))
+            .or_else(|| self.caller_id_problem(old, new))
+            .or_else(|| sso_problem(old, new))
             .or_else(|| self.secret_problem(new))
     }
 
@@ -209,6 +212,16 @@ impl Boundary<'_> {
         }
     }
 
+    fn caller_id_problem(&self, old: Option<&Document>, new: &Document) -> Option<Problem> {
+        let (field, caller_id) =
+            presented_number(new).filter(|it| old.and_then(presented_number) != Some(*it))?;
+        let number = number_of(&self.after, &new.tenant, caller_id)?;
+        if number.tenant != new.tenant || number.unit.is_empty() || self.has(&number.unit) {
+            return None;
+        }
+        problem(field, "the phone number belongs to another business unit", ASK_AN_ADMIN)
+    }
+
     fn has_number(&self, tenant: &str, number: &str) -> bool {
         let plain = api_types::without_separators(number);
         let spellings = [Some(number.to_owned()), plain, e164_number(&self.after, tenant, number)];
@@ -233,6 +246,19 @@ impl Boundary<'_> {
         let message = format!("your business unit does not use the secret {} yet", used.secret);
         problem(&used.field, message, ASK_AN_ADMIN)
     }
+}
+
+/// Refuses a new SSO identity, which could be that of somebody outside the unit.
+fn sso_problem(old: Option<&Document>, new: &Document) -> Option<Problem> {
+    let name = &agent_in(new)?.sso_name;
+    if name.is_empty() || old.and_then(agent_in).is_some_and(|old| old.sso_name == *name) {
+        return None;
+    }
+    problem(
+        "sso_name",
+        "SSO applies to the whole tenant",
+        format!("a login_name, or {ASK_AN_ADMIN}"),
+    )
 }
 
 /// Returns the top-level field of a reference. It stays the same when a list is reordered.

@@ -15,6 +15,7 @@ const CENTRE: &str = "
 --- { kind: Queue, name: injuries, unit: claims }
 --- { kind: Queue, name: overflow, unit: claims, staffing_teams: [north] }
 --- { kind: Queue, name: switchboard }
+--- { kind: Number, name: '+4930777', unit: claims, route: { queue: overflow } }
 --- { kind: Team, name: north, unit: sales, queues: [orders] }
 --- { kind: Team, name: south, unit: claims, queues: [injuries] }
 --- { kind: Agent, name: anna, team: north }
@@ -119,9 +120,11 @@ fn units_admin_cannot_reach_beyond_the_unit() {
             "does not belong to your business unit",
         ),
         ("{ kind: Agent, name: new, extension: '0301234567' }", "could be an external number"),
+        ("{ kind: Agent, name: new, sso_name: root }", "SSO applies to the whole tenant"),
+        ("{ kind: Agent, name: new, number: '+4930777' }", "belongs to another business unit"),
         ("{ kind: RoutingProfile, name: new, queues: [injuries] }", "not open to your agents"),
         (
-            "{ kind: Forwarding, name: boris, rules: [{ when: always, to: [{ agent: anna }] }] }",
+            "{ kind: Forwarding, name: boris, agent: boris, rules: [{ when: always, to: { agent: anna } }] }",
             "business unit",
         ),
         ("{ kind: Number, name: '+4930666', route: { queue: orders } }", "has not been given"),

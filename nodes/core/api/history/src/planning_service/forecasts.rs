@@ -83,7 +83,7 @@ impl Requester {
 
     /// Several teams can share a queue, so no team's supervisor changes its forecast. Its unit does.
     fn require_change(&self, queue: &str) -> Result<(), Status> {
-        self.access.require(self.access.owns_queue(queue), "changing a forecast")?;
+        self.access.require(self.access.owns_queue(queue), "the changes of that forecast")?;
         self.require_queue(queue)
     }
 }
