@@ -368,3 +368,26 @@ async fn caller_hears_music_after_failover_until_the_phone_reregisters() {
     first.stop().await;
     other.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn media_timeout_starts_only_when_the_phone_has_responded_to_the_failover() {
+    let cluster = MockCluster::start(2).await;
+    let first = crate::gateway(&cluster).await;
+    let (mut caller, mut agent, call) = connect_call(&cluster, first.sip(), "late").await;
+    let other = start_second_gateway(&cluster).await;
+    let dialog_states = [1, 2].map(|leg| (leg, dialog_state(&cluster, call, leg)));
+    cluster.fail_over(call, "g2", &first.sip().to_string(), &dialog_states);
+    accept_reinvite(&mut caller, other.sip()).await;
+    let hear = proto::v1::HearAudio { media_timeout_seconds: 1, ..Default::default() };
+    cluster.order(call, 2, LegInstruction::Hear(hear));
+
+    // The third retransmission comes long after the timeout.
+    for _ in 0..3 {
+        agent.expect("INVITE").await;
+    }
+    accept_reinvite(&mut agent, other.sip()).await;
+    wait_for_confirmation(&cluster, call, 2, 2).await;
+    assert!(agent.expect("BYE").await.header("Reason").contains("media timeout"));
+    first.stop().await;
+    other.stop().await;
+}
