@@ -51,8 +51,18 @@ impl DeskClient {
         method: &str,
         request: &Value,
     ) -> anyhow::Result<Value> {
+        Ok(serde_json::from_slice(&self.rpc_bytes(credentials, method, request).await?)?)
+    }
+
+    /// Like `rpc`, but leaves the reply unparsed.
+    pub(super) async fn rpc_bytes(
+        &self,
+        credentials: &Credentials,
+        method: &str,
+        request: &Value,
+    ) -> anyhow::Result<Vec<u8>> {
         let response = self.post(credentials, method, request).send().await?;
-        Ok(successful(response).await.context(method.to_owned())?.json().await?)
+        Ok(successful(response).await.context(method.to_owned())?.bytes().await?.into())
     }
 
     pub(super) async fn try_log_in(&self, name: &str, password: &str) -> reqwest::Result<Response> {

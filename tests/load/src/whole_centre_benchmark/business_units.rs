@@ -1,6 +1,7 @@
-//! Compares the CPU time of lists and live views in two clusters, of which one has 50 business units.
+//! Compares the CPU time of lists and live views in two tenants, of which one has 50 business units.
 //!
-//! A unit's supervisor is compared with a supervisor who leads the same teams.
+//! They share a shard, because the place of its leader changes the cost by more than units do. A unit's
+//! supervisor is compared with a supervisor who leads the same teams.
 
 use std::{
     fmt::Write as _,
@@ -28,9 +29,9 @@ use crate::{
 const UNITS: usize = 50;
 const TEAMS_PER_UNIT: usize = 4;
 const AGENTS_PER_TEAM: usize = 50;
-const PAIRS: usize = 7;
+const PAIRS: usize = 5;
 /// Each list's method, and how often each supervisor requests it in one measurement.
-const LISTS: [(&str, usize); 2] = [("Admin/ListAgents", 2), ("Admin/ListQueues", 12)];
+const LISTS: [(&str, usize); 2] = [("Admin/ListAgents", 1), ("Admin/ListQueues", 12)];
 /// In one measurement of live views, an agent of each unit changes state this many times.
 const STATE_CHANGES: usize = 16;
 const STATE_CHANGE_INTERVAL: Duration = Duration::from_millis(250);
@@ -43,17 +44,17 @@ struct Centre {
     crowd: Arc<Crowd>,
     /// The sessions of each kind of [`SUPERVISORS`].
     sessions: [Vec<Credentials>; 2],
-    _cluster: LoadTestCluster,
+    tenant: &'static str,
 }
 
 pub(crate) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let start = |has_units| {
-        let (cluster, _) = LoadTestCluster::start(options, CallAnswerTiming::OnAgent, 0)?;
-        cluster.apply_documents(&config_yaml(has_units)?)?;
-        runtime.block_on(Centre::log_in(cluster))
+    let (cluster, _) = LoadTestCluster::start(options, CallAnswerTiming::OnAgent, 0)?;
+    let start = |tenant, has_units| {
+        cluster.apply_documents(&config_yaml(tenant, has_units)?)?;
+        runtime.block_on(Centre::log_in(&cluster, tenant))
     };
-    let centres = [start(false)?, start(true)?];
+    let centres = [start("plain", false)?, start("units", true)?];
     runtime.block_on(measure(&centres))
 }
 
@@ -97,27 +98,21 @@ async fn compare(
 }
 
 impl Centre {
-    async fn log_in(cluster: LoadTestCluster) -> anyhow::Result<Self> {
+    async fn log_in(cluster: &LoadTestCluster, tenant: &'static str) -> anyhow::Result<Self> {
         let desk = DeskClient::new(cluster.desk.context("dev.json lists no desk server")?)?;
         let mut sessions = [Vec::new(), Vec::new()];
         for (kind, sessions) in SUPERVISORS.iter().zip(&mut sessions) {
-            for name in (0..UNITS).map(|unit| format!("{kind}{unit}")) {
+            for name in (0..UNITS).map(|unit| format!("{tenant}-{kind}{unit}@{tenant}")) {
                 sessions.push(with_retries(async || desk.log_in(&name, PASSWORD).await).await?);
             }
         }
         let crowd = Arc::new(Crowd { desks: vec![desk.clone()].into(), ..Crowd::default() });
-        Ok(Self {
-            desk,
-            meter: RoleMeter::of_cluster(&cluster),
-            crowd,
-            sessions,
-            _cluster: cluster,
-        })
+        Ok(Self { desk, meter: RoleMeter::of_cluster(cluster), crowd, sessions, tenant })
     }
 
     async fn list(&self, kind: usize, method: &str, times: usize) -> anyhow::Result<()> {
         for session in self.sessions[kind].iter().cycle().take(UNITS * times) {
-            self.desk.rpc(session, method, &json!({})).await?;
+            self.desk.rpc_bytes(session, method, &json!({})).await?;
         }
         Ok(())
     }
@@ -137,7 +132,7 @@ impl Centre {
             let change = ["AGENT_CHANGE_NOT_READY", "AGENT_CHANGE_READY"][step % 2];
             let changes = self.sessions[1].iter().enumerate().map(async |(unit, session)| {
                 let request =
-                    json!({ "name": format!("agent{unit}-0-{}", step / 2), "change": change });
+                    json!({ "name": format!("{}{unit}-0-{}", self.tenant, step / 2), "change": change });
                 self.desk.rpc(session, "Admin/ChangeAgent", &request).await
             });
             let (changed, ()) =
@@ -148,34 +143,31 @@ impl Centre {
     }
 }
 
-fn config_yaml(has_units: bool) -> anyhow::Result<String> {
-    let mut text = String::new();
+fn config_yaml(tenant: &str, has_units: bool) -> anyhow::Result<String> {
+    let mut text = format!("{{ kind: Tenant, name: {tenant} }}\n");
+    let mut add = |fields: String| writeln!(text, "--- {{ tenant: {tenant}, {fields} }}");
     for unit in 0..UNITS {
         let field = if has_units { format!(", unit: u{unit}") } else { String::new() };
         let teams: Vec<String> = (0..TEAMS_PER_UNIT).map(|team| format!("{unit}-{team}")).collect();
         for team in &teams {
-            writeln!(text, "--- {{ kind: Queue, name: q{team}{field} }}")?;
-            writeln!(text, "--- {{ kind: Team, name: t{team}, queues: [q{team}]{field} }}")?;
+            add(format!("kind: Queue, name: q{team}{field}"))?;
+            add(format!("kind: Team, name: t{team}, queues: [q{team}]{field}"))?;
             for agent in 0..AGENTS_PER_TEAM {
                 let phone = "contact: 'sip:agent@127.0.0.1:9', start: ready";
-                writeln!(
-                    text,
-                    "--- {{ kind: Agent, name: agent{team}-{agent}, team: t{team}, {phone} }}"
-                )?;
+                add(format!("kind: Agent, name: {tenant}{team}-{agent}, team: t{team}, {phone}"))?;
             }
         }
 
         let supervisor = format!("kind: Agent, role: supervisor, password: {PASSWORD}");
-        writeln!(text, "--- {{ {supervisor}, name: tenant{unit} }}")?;
+        add(format!("{supervisor}, name: {tenant}-tenant{unit}"))?;
         if has_units {
-            writeln!(text, "--- {{ kind: Unit, name: u{unit} }}")?;
-            writeln!(text, "--- {{ {supervisor}, name: unit{unit}, role_units: u{unit} }}")?;
+            add(format!("kind: Unit, name: u{unit}"))?;
+            add(format!("{supervisor}, name: {tenant}-unit{unit}, role_units: u{unit}"))?;
         } else {
-            writeln!(
-                text,
-                "--- {{ {supervisor}, name: unit{unit}, leads: [t{}] }}",
+            add(format!(
+                "{supervisor}, name: {tenant}-unit{unit}, leads: [t{}]",
                 teams.join(", t")
-            )?;
+            ))?;
         }
     }
     Ok(text)

@@ -687,6 +687,7 @@ fn read_as_another_tenant(
     api.expect(404, &format!("POST /recordings/{recording}/links"))?;
     api.expect(404, "POST /webhooks/crm/signing-key")?;
     api.check("GET /recording-keys", "/keys", json!([]))?;
+    api.expect(403, "POST /tenants/acme/delete {}")?;
     api.expect(404, "DELETE /config/queues/sales")?;
     api.expect(422, r#"PUT /config/queues/sales {"tenant": "main"}"#)?;
     api.use_token(&centre.token);

@@ -15,6 +15,8 @@ use tests::{
     processes::dev_cluster::{DevCluster, DevClusterOptions},
 };
 
+use crate::desk::scim::ScimClient;
+
 const CONFIG: &str = "
 --- { kind: Unit, name: sales, numbers: ['50*'] }
 --- { kind: Unit, name: claims }
@@ -138,8 +140,11 @@ fn units_transfer_a_call_and_share_an_agent_but_keep_the_rest_apart() -> anyhow:
     ensure!(listed(&cleo, "contacts", "call_id")?.contains(&shared));
     ensure!(!listed(&sam, "contacts", "call_id")?.contains(&private));
 
+    ensure!(status(&sam, "POST /tenants/acme/delete", &json!({}))? == 403);
     check_custom_role(&centre, &sam)?;
-    check_token(&sam)
+    check_token(&sam)?;
+    check_shared_reports(&sam, &cleo)?;
+    check_promotion(centre, &anna)
 }
 
 /// A custom role has only its scopes, and follows a change without a new login.
@@ -169,5 +174,37 @@ fn check_token(sam: &ConversationClient) -> anyhow::Result<()> {
         ConversationClient { credentials: format!("Authorization: Bearer {token}"), ..sam.clone() };
     ensure!(listed(&crm, "agents", "name")? == ["anna", "coach", "sam"]);
     ensure!(listed(sam, "tokens", "name")? == ["crm"]);
+    Ok(())
+}
+
+fn check_shared_reports(sam: &ConversationClient, cleo: &ConversationClient) -> anyhow::Result<()> {
+    cleo.rpc(
+        "Preferences/SaveReport",
+        &json!({ "name": "fraud", "report": "overview", "shared": true }),
+    )?;
+    let sees = |user: &ConversationClient| {
+        anyhow::Ok(
+            user.rpc("Preferences/ListSavedReports", &json!({}))?.to_string().contains("fraud"),
+        )
+    };
+    ensure!(sees(cleo)? && !sees(sam)?);
+    Ok(())
+}
+
+/// A password that a unit's admin may have set does not outlast a promotion by the identity provider.
+fn check_promotion(mut centre: Centre, anna: &ConversationClient) -> anyhow::Result<()> {
+    centre.fixture.cluster.apply("{ kind: Group, name: it, role: admin }")?;
+    let provider = ScimClient::connect(&mut centre.fixture.cluster, "main")?;
+    let user = provider.request("POST /Users", &json!({ "userName": "anna" }))?;
+    anna.rpc("Desk/GetSession", &json!({}))?;
+
+    provider.request(
+        "POST /Groups",
+        &json!({ "displayName": "it", "members": [{ "value": user["id"] }] }),
+    )?;
+    wait_for("the session ends", || {
+        (status(anna, "GET /audit-log", &Value::Null).ok()? == 401).then_some(())
+    })?;
+    ensure!(centre.fixture.log_in("anna").is_err());
     Ok(())
 }

@@ -115,6 +115,14 @@ fn tenant_is_suspended_and_then_deleted_unless_it_has_a_legal_hold() -> anyhow::
         let text = String::from_utf8_lossy(&output.stdout);
         ensure!(output.status.success() && !text.contains("zebra"), "{command:?}: {output:?}");
     }
+    wait_for_command("the record stream has nothing of the tenant", || {
+        let records = cluster.cordctl(&["records", "-o", "json"]).ok()?;
+        let text = String::from_utf8_lossy(&records.stdout);
+        (text.contains("support")
+            && !text.contains("zebra")
+            && !text.contains(r#""type":"unknown""#))
+        .then_some(())
+    })?;
     ensure_refused(cluster.apply("{ kind: Tenant, name: acme }"), "stays reserved")?;
 
     // The number and the agent's name are free for another tenant.

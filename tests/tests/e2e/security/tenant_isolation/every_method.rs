@@ -66,7 +66,6 @@ const SERVICES: &[&str] = &[
     "Sms",
     "Sounds",
     "Staffing",
-    "Tenants",
     "Tokens",
     "Transcripts",
     "Users",
