@@ -349,9 +349,8 @@ impl Directory {
         self.follow_policies(&previous, &history_entry.by);
         if provisioning.is_none() {
             self.follow_roles_and_units(&previous, &history_entry.by);
-        } else {
-            self.follow_promotions(&changed_users);
         }
+        self.follow_unit_leavers(&previous, &changed_users);
         self.remember_destinations(replaced_destinations);
         if let Some(records) = provisioning {
             (self.config_history, self.provisioned) = records;

@@ -164,12 +164,17 @@ impl Directory {
         }
     }
 
-    /// Ends the passwords and sessions of the users whom an identity provider has given a role beyond
-    /// their unit. A unit's admin may have set those, and nobody has reviewed the change.
-    pub(super) fn follow_promotions(&mut self, changes: &[UserChange]) {
+    /// Ends the password and sessions of each provisioned user who leaves a unit, or gets a role beyond
+    /// it. The unit's admins may have set that password, and groups grant roles without a review.
+    pub(super) fn follow_unit_leavers(&mut self, before: &DocumentStore, changes: &[UserChange]) {
         for change in changes {
-            let users = change.before.as_deref().zip(change.after.as_deref());
-            if users.is_some_and(|(old, new)| self.documents.outgrows_unit(old, new)) {
+            let Some((old, new)) = change.before.as_deref().zip(change.after.as_deref()) else {
+                continue;
+            };
+            let unit = before.unit_of(old);
+            let has_left = !unit.is_empty() && unit != self.documents.unit_of(new);
+            let is_provisioned = agent_in(new).is_some_and(|agent| agent.scim.is_some());
+            if is_provisioned && (has_left || self.documents.outgrows_unit(old, new)) {
                 let (tenant, name) = change.tenant_and_name();
                 self.login_passwords.end(tenant, name, self.at_ms);
                 self.password_links.remove(name);

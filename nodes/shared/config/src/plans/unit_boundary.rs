@@ -154,6 +154,7 @@ impl Boundary<'_> {
             ("Report" | "SamplingRule" | "Campaign", _, "Queue" | "Agent")
             | ("Report", ..)
             | ("Forwarding", "agent", _) => is_own,
+            ("Site", _, "Number") => is_own || named.unit.is_empty(),
             // Calls may be sent anywhere, and any team may be invited to help.
             (_, _, "Queue" | "Agent" | "Flow" | "Number" | "Inbox") | (_, "staffing_teams", _) => {
                 true

@@ -120,6 +120,10 @@ fn units_admin_cannot_reach_beyond_the_unit() {
             "does not belong to your business unit",
         ),
         ("{ kind: Agent, name: new, extension: '0301234567' }", "could be an external number"),
+        (
+            "{ kind: Site, name: new, street: a, city: b, country: DE, callback_number: '+4930777' }",
+            "does not belong",
+        ),
         ("{ kind: Agent, name: new, sso_name: root }", "SSO applies to the whole tenant"),
         ("{ kind: Agent, name: new, number: '+4930777' }", "belongs to another business unit"),
         ("{ kind: RoutingProfile, name: new, queues: [injuries] }", "not open to your agents"),
