@@ -104,7 +104,15 @@ impl GatewayFailoverFixture {
             ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         }
         let name = format!("{}", 100 + self.calls);
-        let call = self.caller.call(self.cluster.sip(1), number, &name);
+        // A gateway that has just been resumed may refuse calls until its next check of the nodes.
+        let call = wait_with_timeout("the gateway accepts a call", DEFAULT_TIMEOUT, || {
+            let call = self.caller.call(self.cluster.sip(1), number, &name);
+            let is_decided = |call: &tests::phones::sip_test_phone::TestPhoneCall| {
+                call.responses.iter().any(|it| it.1 > 100)
+            };
+            let decided = self.caller.wait(&call, "the gateway responds", is_decided).ok()?;
+            decided.responses.iter().all(|it| it.1 != 503).then_some(call)
+        })?;
         if phase == CallPhaseAtFailure::Ringing {
             self.caller.wait(&call, "the caller receives a ringing response", |call| {
                 call.responses.iter().any(|(method, status)| method == "INVITE" && *status == 180)

@@ -85,7 +85,10 @@ fn check_all_time_fields(user: &Session, api_token: &Session) -> anyhow::Result<
     let messages: Vec<&DescriptorProto> = files.iter().flat_map(|it| &it.message_type).collect();
     let services = files.iter().flat_map(|file| &file.service);
     let mut checked = 0;
-    for service in services.filter(|it| !INTERNAL_SERVICES.contains(&it.name())) {
+    // `Tenants` has only REST routes, and the tests of `cordctl` cover its one time.
+    for service in
+        services.filter(|it| !INTERNAL_SERVICES.contains(&it.name()) && it.name() != "Tenants")
+    {
         for rpc in &service.method {
             let method = format!("{}/{}", service.name(), rpc.name());
             let session = if method == "Recordings/CreateRecordingLink" { api_token } else { user };

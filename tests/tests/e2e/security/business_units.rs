@@ -144,7 +144,7 @@ fn units_transfer_a_call_and_share_an_agent_but_keep_the_rest_apart() -> anyhow:
     check_custom_role(&centre, &sam)?;
     check_token(&sam)?;
     check_shared_reports(&sam, &cleo)?;
-    check_promotion(centre, &anna)
+    check_promotion(centre)
 }
 
 /// A custom role has only its scopes, and follows a change without a new login.
@@ -191,20 +191,37 @@ fn check_shared_reports(sam: &ConversationClient, cleo: &ConversationClient) -> 
     Ok(())
 }
 
-/// A password that a unit's admin may have set does not outlast a promotion by the identity provider.
-fn check_promotion(mut centre: Centre, anna: &ConversationClient) -> anyhow::Result<()> {
-    centre.fixture.cluster.apply("{ kind: Group, name: it, role: admin }")?;
+/// A password that a unit's admin may have set outlasts neither a promotion beyond the unit, nor a move
+/// out of it after which a promotion could follow.
+fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
+    let user =
+        |name| format!("--- {{ kind: Agent, name: {name}, team: north, password: {PASSWORD} }}\n");
+    let groups = "--- { kind: Group, name: it, role: admin }
+--- { kind: Group, name: late }
+--- { kind: Group, name: leads, role: supervisor, role_units: sales }
+--- { kind: Group, name: movers, team: south, priority: 1 }
+--- { kind: Team, name: south, unit: claims }
+";
+    let cases = [("lea", "leads"), ("ida", "it"), ("lars", "late"), ("max", "movers")];
+    centre.fixture.cluster.apply(&(cases.map(|it| user(it.0)).concat() + groups))?;
     let provider = ScimClient::connect(&mut centre.fixture.cluster, "main")?;
-    let user = provider.request("POST /Users", &json!({ "userName": "anna" }))?;
-    anna.rpc("Desk/GetSession", &json!({}))?;
 
-    provider.request(
-        "POST /Groups",
-        &json!({ "displayName": "it", "members": [{ "value": user["id"] }] }),
-    )?;
-    wait_for("the session ends", || {
-        (status(anna, "GET /audit-log", &Value::Null).ok()? == 401).then_some(())
-    })?;
-    ensure!(centre.fixture.log_in("anna").is_err());
-    Ok(())
+    let mut sessions = Vec::new();
+    for (name, group) in cases {
+        let user = provider.request("POST /Users", &json!({ "userName": name }))?;
+        sessions.push(wait_for("the user logs in", || centre.fixture.log_in(name).ok())?);
+        provider.request(
+            "POST /Groups",
+            &json!({ "displayName": group, "members": [{ "value": user["id"] }] }),
+        )?;
+    }
+    centre.fixture.cluster.apply("{ kind: Group, name: late, role: admin }")?;
+
+    for ((name, _), session) in cases.iter().zip(&sessions).skip(1) {
+        wait_for(&format!("the session of {name} ends"), || {
+            (status(session, "GET /queues", &Value::Null).ok()? == 401).then_some(())
+        })?;
+        ensure!(centre.fixture.log_in(name).is_err(), "{name} still has a password");
+    }
+    sessions[0].get("/queues").map(drop)
 }

@@ -118,10 +118,8 @@ fn tenant_is_suspended_and_then_deleted_unless_it_has_a_legal_hold() -> anyhow::
     wait_for_command("the record stream has nothing of the tenant", || {
         let records = cluster.cordctl(&["records", "-o", "json"]).ok()?;
         let text = String::from_utf8_lossy(&records.stdout);
-        (text.contains("support")
-            && !text.contains("zebra")
-            && !text.contains(r#""type":"unknown""#))
-        .then_some(())
+        let is_left = |line: &str| line.contains("acme") && !line.contains(r#""type":"audit""#);
+        (text.contains("support") && !text.lines().any(is_left)).then_some(())
     })?;
     ensure_refused(cluster.apply("{ kind: Tenant, name: acme }"), "stays reserved")?;
 

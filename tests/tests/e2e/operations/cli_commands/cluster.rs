@@ -15,6 +15,9 @@ pub(super) fn manage_cluster(cli: &Cli) -> anyhow::Result<()> {
     cli.run("tenant move acme --to 2 --wait")?;
     cli.expect("tenant list", json!([{ "name": "acme", "shard": 2 }]))?;
     cli.expect("tenant recover acme", json!({ "tenant": "acme", "source": null }))?;
+    cli.expect("tenant delete acme --at +90d --yes", json!({ "state": "suspended" }))?;
+    cli.expect("tenant deletions", json!([{ "name": "acme" }]))?;
+    cli.expect("tenant cancel-deletion acme", json!({ "name": "acme" }))?;
 
     let saved = cli.run("backup save all.backup")?;
     cli.expect(
