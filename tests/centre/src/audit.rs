@@ -105,7 +105,9 @@ pub(crate) fn review_units(
         let agents = agents.map(|agent| agent.name).collect::<Vec<_>>().join("','");
         let calls = |condition: &str| {
             let sql = format!(
-                "SELECT call_id FROM contact_segments WHERE {condition} AND (queue IN ('{}') OR agent IN ('{agents}'))",
+                "SELECT call_id FROM (SELECT call_id, kind, queue, agent FROM contact_segments \
+                 UNION ALL SELECT call_id, 'contact', queue, agent FROM contacts) parts \
+                 WHERE {condition} AND (queue IN ('{}') OR agent IN ('{agents}'))",
                 queues.join("','")
             );
             anyhow::Ok(
@@ -121,7 +123,8 @@ pub(crate) fn review_units(
         let review = || {
             let seen = calls_of_unit(installation, api, unit)?;
             // A call that has only rung at one of the unit's phones may or may not be the unit's.
-            let (required, allowed) = (calls("kind IN ('queue', 'talk')")?, calls("TRUE")?);
+            let (required, allowed) =
+                (calls("kind IN ('contact', 'queue', 'talk')")?, calls("TRUE")?);
             let (missed, foreign) = (&required - &seen, &seen - &allowed);
             ensure!(!seen.is_empty() && missed.is_empty(), "the unit {unit} misses {missed:?}");
             ensure!(foreign.is_empty(), "the unit {unit} sees {foreign:?}");

@@ -7,7 +7,8 @@ pub(crate) const UNITS: [(&str, &[&str]); 2] = [
 ];
 
 pub(crate) fn unit_of(queues: &[&str]) -> Option<&'static str> {
-    UNITS.iter().find(|(_, own)| own.contains(&queues[0])).map(|it| it.0)
+    let first = queues.first()?;
+    UNITS.iter().find(|(_, own)| own.contains(first)).map(|it| it.0)
 }
 
 /// Adds the units to the centre's documents, and puts the queues into them.
