@@ -328,7 +328,7 @@ impl Directory {
         };
         let ConfigChangeResult {
             documents: document_store,
-            parts,
+            mut parts,
             follow_up_documents: touching,
             removed,
             count,
@@ -350,7 +350,7 @@ impl Directory {
         if provisioning.is_none() {
             self.follow_roles_and_units(&previous, &history_entry.by);
         }
-        self.follow_unit_leavers(&previous, &changed_users);
+        parts.extend(self.follow_unit_leavers(&previous, &changed_users, &history_entry.by));
         self.remember_destinations(replaced_destinations);
         if let Some(records) = provisioning {
             (self.config_history, self.provisioned) = records;

@@ -218,7 +218,7 @@ fn check_shared_reports(sam: &ConversationClient, cleo: &ConversationClient) -> 
     Ok(())
 }
 
-/// A password that a unit's admin may have set outlasts neither a new role, nor a move out of the unit.
+/// A login password or a SIP password that a unit's admin may have set outlasts neither a new role, nor a move out of the unit.
 fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
     let user =
         |name| format!("--- {{ kind: Agent, name: {name}, team: north, password: {PASSWORD} }}\n");
@@ -246,6 +246,11 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
     centre.fixture.cluster.apply(&user("olga").replace("team: north,", ""))?;
     let provider = ScimClient::connect(&mut centre.fixture.cluster, "main")?;
 
+    let gateway = centre.fixture.cluster.sip(1);
+    let registers =
+        |name, password| centre.customer.phone.register(gateway, name, password).is_ok();
+    ensure!(registers("max", PASSWORD));
+
     let mut sessions = Vec::new();
     for (name, group) in cases {
         let user = provider.request("POST /Users", &json!({ "userName": name }))?;
@@ -264,6 +269,18 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
             (status(session, "GET /queues", &Value::Null).ok()? == 401).then_some(())
         })?;
         ensure!(centre.fixture.log_in(name).is_err(), "{name} still has a password");
+        wait_for(&format!("the phone of {name} is refused"), || {
+            (!registers(name, PASSWORD)).then_some(())
+        })?;
     }
+    ensure!(registers("paul", PASSWORD));
+    let audit = centre.fixture.cluster.query(&["audit"])?.to_string();
+    ensure!(audit.contains("agent max: passwords ended, because the user left a unit"), "{audit}");
+
+    // A move keeps the SIP password that comes with it.
+    let back = "{ kind: Team, name: west, unit: sales }
+--- { kind: Agent, name: wim, password: the-new-phone-4711 }";
+    centre.fixture.cluster.apply(back)?;
+    wait_for("the new phone registers", || registers("wim", "the-new-phone-4711").then_some(()))?;
     sessions[0].get("/queues").map(drop)
 }

@@ -16,7 +16,7 @@ use proto::v1::{
     TotpSeed, UserActivity, UserRole, document,
 };
 
-use super::{Directory, reject};
+use super::{Directory, gateway_config_view::GatewayConfigPart, reject};
 
 /// A change of more users than this lists several of them in each audit record.
 const SINGLE_RECORDS_MAX: usize = 100;
@@ -153,7 +153,10 @@ impl Directory {
                 descriptions.entry(tenant).or_default().push(description);
             }
         }
+        self.audit_users(by, descriptions);
+    }
 
+    fn audit_users(&mut self, by: &str, descriptions: BTreeMap<&str, Vec<String>>) {
         for (tenant, all) in descriptions {
             let tenant = TenantName::new(tenant).display_name();
             for users in
@@ -164,10 +167,15 @@ impl Directory {
         }
     }
 
-    /// Ends the password and sessions of each provisioned user who leaves a unit or gets another role, in
-    /// a tenant with units. A unit's admins may have set that password, even before the user was
-    /// provisioned, and groups grant roles without a review.
-    pub(super) fn follow_unit_leavers(&mut self, before: &DocumentStore, changes: &[UserChange]) {
+    /// Ends the passwords and sessions of each provisioned user who leaves a unit or gets another role, in
+    /// a tenant with units. A unit's admins may have set those passwords, even before the user was
+    /// provisioned, and groups grant roles without a review. Returns what the gateways must reload.
+    pub(super) fn follow_unit_leavers(
+        &mut self,
+        before: &DocumentStore,
+        changes: &[UserChange],
+        by: &str,
+    ) -> Vec<GatewayConfigPart> {
         let after = Arc::clone(&self.documents);
         let has_team_moved = after.of_kind_named("Team").any(|team| {
             let old = config::key(team).and_then(|key| before.get(&key));
@@ -178,6 +186,8 @@ impl Directory {
             false => changes.iter().filter_map(|change| change.after.as_ref()).collect(),
         };
 
+        let mut parts = Vec::new();
+        let mut descriptions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for new in users {
             let Some(Agent { name, scim: Some(_), .. }) = agent_in(new) else { continue };
             let Some(old) = before.find("Agent", &new.tenant, name) else { continue };
@@ -188,13 +198,41 @@ impl Directory {
                 && grant != before.grant_of(old)
                 && after.has_units(&new.tenant)
                 && !after.is_emergency_account(&new.tenant, name);
-            if has_left || has_new_role {
-                self.login_passwords.end(&new.tenant, name, self.at_ms);
-                self.password_links.remove(name);
-                self.accounts.totp_seeds.remove(name);
-                self.revoked_sessions.revoke(name.clone(), 0, self.at_ms);
+            if !has_left && !has_new_role {
+                continue;
             }
+
+            let has_login_password = self.login_passwords.get(&new.tenant, name).is_some()
+                && !self.login_passwords.is_locked(name);
+            self.login_passwords.end(&new.tenant, name, self.at_ms);
+            self.password_links.remove(name);
+            self.accounts.totp_seeds.remove(name);
+            self.revoked_sessions.revoke(name.clone(), 0, self.at_ms);
+            let part = self.end_sip_password(old, new);
+
+            if has_login_password || part.is_some() {
+                let reason = if has_left { "left a unit" } else { "got another role" };
+                let text = format!("agent {name}: passwords ended, because the user {reason}");
+                descriptions.entry(&new.tenant).or_default().push(text);
+            }
+            parts.extend(part);
         }
+        self.audit_users(by, descriptions);
+        parts
+    }
+
+    /// Removes a user's SIP password from their document, unless the same change has set a new one.
+    fn end_sip_password(&mut self, old: &Document, new: &Document) -> Option<GatewayConfigPart> {
+        let (before, agent) = (agent_in(old)?, agent_in(new)?);
+        let digests = [(&before.ha1_md5, &agent.ha1_md5), (&before.ha1_sha256, &agent.ha1_sha256)];
+        if !digests.iter().any(|(old, new)| !old.is_empty() && old == new) {
+            return None;
+        }
+
+        let mut document = new.clone();
+        config::remove_password_digests(&mut document);
+        Arc::make_mut(&mut self.documents).put(&Arc::new(document));
+        Some(GatewayConfigPart::Agent(agent.name.clone()))
     }
 
     /// Audits the changes of login policies, which auditors cannot read in the configuration.
