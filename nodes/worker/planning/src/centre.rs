@@ -7,7 +7,7 @@ use std::{
 };
 
 use acd::{Agent, DateHours, Document, OpeningHours, Queue, Schedule};
-use api_types::v1::Channel;
+use api_types::v1::{Channel, ShortAbandonRule};
 use history_db::planning::Activity;
 
 /// A queue's position in [`Centre::queues`].
@@ -128,6 +128,14 @@ impl Centre {
         }
         centre.links = centre.find_links();
         centre
+    }
+
+    pub(crate) fn short_abandon_rule(&self) -> ShortAbandonRule {
+        let rule = self.other_documents.iter().find_map(|document| match document {
+            Document::Centre(centre) => Some(centre.service_level_short_abandons()),
+            _ => None,
+        });
+        rule.unwrap_or_default()
     }
 
     pub(crate) fn find(&self, queue: &str) -> Option<QueueIndex> {

@@ -22,7 +22,7 @@ use std::ops::RangeInclusive;
 
 use api_types::{
     call_statistics::SERVICE_LEVEL_GOAL_PERCENT,
-    v1::{Channel, GetForecastRequest, StaffingAssumptions},
+    v1::{Channel, GetForecastRequest, ShortAbandonRule, StaffingAssumptions},
 };
 
 use crate::{
@@ -44,6 +44,14 @@ pub(crate) struct StaffingRules {
     pub(crate) assumptions: StaffingAssumptions,
     channel: Channel,
     short_abandon_seconds: u32,
+    short_abandon: Rating,
+}
+
+/// What one contact adds to the two sides of the service level.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Rating {
+    rated: f64,
+    met: f64,
 }
 
 impl StaffingRules {
@@ -84,7 +92,12 @@ impl StaffingRules {
             concurrency: request.concurrency.map_or(round(centre.concurrency(queue), 2), f64::from),
         };
         let short_abandon_seconds = document.short_abandon_seconds;
-        Self { assumptions, channel: document.channel(), short_abandon_seconds }
+        let short_abandon = match centre.short_abandon_rule() {
+            ShortAbandonRule::Unspecified | ShortAbandonRule::Excluded => Rating::default(),
+            ShortAbandonRule::Missed => Rating { rated: 1.0, met: 0.0 },
+            ShortAbandonRule::Met => Rating { rated: 1.0, met: 1.0 },
+        };
+        Self { assumptions, channel: document.channel(), short_abandon_seconds, short_abandon }
     }
 
     /// Returns the share of the planned agents who are at work.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use core_types::v1::VisitCounts;
+
 use super::simulation_report::{CallStatistics, SimulationReport};
 
 /// A side-by-side comparison of two reports.
@@ -61,6 +63,11 @@ pub fn compare(before: &SimulationReport, after: &SimulationReport) -> ReportCom
     table
 }
 
+/// Returns the visits whose caller went on to another queue or destination.
+const fn moved_on(visits: &VisitCounts) -> u64 {
+    visits.moved + visits.overflowed + visits.voicemail + visits.callbacks + visits.forwarded
+}
+
 fn queue_statistics<'a>(report: &'a SimulationReport, queue: &str) -> Option<&'a CallStatistics> {
     report.queues.iter().find(|(name, _)| name == queue).map(|(_, statistics)| statistics)
 }
@@ -98,12 +105,14 @@ impl ReportComparisonTable {
                 );
             };
         let count = |count: u64| count.to_string();
-        put("offered", |statistics| Some(statistics.counts.offered), count);
-        put("answered", |statistics| Some(statistics.counts.answered), count);
-        put("abandoned", |statistics| Some(statistics.counts.abandoned), count);
-        put("of these short", |statistics| Some(statistics.counts.abandoned_short), count);
-        put("refused", |statistics| Some(statistics.counts.refused), count);
+        put("offered", |statistics| Some(statistics.counts.visits().offered), count);
+        put("answered", |statistics| Some(statistics.counts.visits().answered), count);
+        put("abandoned", |statistics| Some(statistics.counts.visits().abandoned), count);
+        put("of these short", |statistics| Some(statistics.counts.visits().abandoned_short), count);
+        put("moved on", |statistics| Some(moved_on(&statistics.counts.visits())), count);
+        put("refused", |statistics| Some(statistics.counts.visits().refused), count);
         put("failed", |statistics| Some(statistics.failed), count);
+        put("closed", |statistics| Some(statistics.counts.visits().closed), count);
         put("unfinished", |statistics| Some(statistics.unfinished), count);
         put("service level, %", |statistics| statistics.counts.service_level_permille(), tenths);
         put("average speed of answer, s", |statistics| statistics.counts.asa_ms(), seconds);

@@ -14,7 +14,7 @@ pub struct SimulationReport {
     /// Statistics over all chat, SMS and e-mail contacts.
     pub conversations: CallStatistics,
     /// Statistics per queue, sorted by name and including queues without calls. A call counts in
-    /// its last queue.
+    /// its last queue, and a visit in its own.
     pub queues: Vec<(String, CallStatistics)>,
     /// Statistics of the agents who were logged in, sorted by name.
     pub agents: Vec<AgentStatistics>,

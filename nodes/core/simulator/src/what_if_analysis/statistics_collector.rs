@@ -13,7 +13,7 @@ use core_types::{
     call_statistics::AGENT_STATES,
     v1::{
         ConversationEventRecord, ConversationState, ListCallsRequest, LiveConversationQuery,
-        WaitingCall,
+        ServiceLevelResult, Visit, VisitOutcome, WaitingCall,
     },
 };
 
@@ -82,6 +82,11 @@ impl StatisticsCollector {
             if matches!(action, CallPartyAction::Dial { .. }) {
                 self.total.counts.offered += 1;
                 self.total.counts.refused += 1;
+                self.total.add_visit(&Visit {
+                    outcome: VisitOutcome::Refused.into(),
+                    service_level: ServiceLevelResult::Missed.into(),
+                    ..Visit::default()
+                });
             }
         }
     }
@@ -137,6 +142,7 @@ impl StatisticsCollector {
             statistics.add_call(&contact, *thresholds);
             self.conversations.add_call(&contact, *thresholds);
         }
+        count_visits(&contact, &mut self.conversations, &mut self.queues);
     }
 
     fn on_call_record(&mut self, call: &CallRecord) {
@@ -147,6 +153,7 @@ impl StatisticsCollector {
         if let Some((_, statistics)) = self.queues.get_mut(queue) {
             statistics.add_call(call, thresholds);
         }
+        count_visits(call, &mut self.total, &mut self.queues);
     }
 
     fn on_agent_record(&mut self, change: &AgentRecord) {
@@ -213,6 +220,9 @@ impl StatisticsCollector {
             statistics.unfinished += open;
             self.conversations.unfinished += open;
         }
+        self.total.counts.make_total();
+        self.conversations.counts.make_total();
+
         SimulationReport {
             from_ms,
             until_ms,
@@ -240,6 +250,21 @@ impl StatisticsCollector {
     }
 }
 
+/// Counts a contact's visits, from which the rates are computed as in the real statistics.
+fn count_visits(
+    contact: &CallRecord,
+    total: &mut CallStatistics,
+    queues: &mut BTreeMap<String, (ServiceLevelThresholds, CallStatistics)>,
+) {
+    for segment in &contact.segments {
+        let Some(visit) = &segment.visit else { continue };
+        total.add_visit(visit);
+        if let Some((_, statistics)) = queues.get_mut(&segment.queue) {
+            statistics.add_visit(visit);
+        }
+    }
+}
+
 /// Compares two samples of queue positions, and returns the number of calls that have moved further
 /// back in the same queue.
 fn positions_lost(before: &QueuePositions, after: &QueuePositions) -> u64 {
@@ -252,8 +277,14 @@ fn positions_lost(before: &QueuePositions, after: &QueuePositions) -> u64 {
 }
 
 impl CallStatistics {
+    fn add_visit(&mut self, visit: &Visit) {
+        self.counts.visits.get_or_insert_default().count(visit);
+    }
+
     fn add_call(&mut self, call: &CallRecord, thresholds: ServiceLevelThresholds) {
         let counts = &mut self.counts;
+        // A call without a visit must not fall back to the rates of the released counters.
+        counts.visits.get_or_insert_default();
         counts.offered += 1;
         let answered = call.answered_ms > 0;
         let wait =

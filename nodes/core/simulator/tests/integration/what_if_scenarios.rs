@@ -116,6 +116,29 @@ fn fewer_agents_give_worse_service() {
 }
 
 #[test]
+fn rates_follow_the_rules_of_the_centre() {
+    use core_types::v1::{Centre, ShortAbandonRule};
+
+    let visits = |rule: ShortAbandonRule| {
+        let mut documents = documents(11, queue());
+        documents.retain(|document| !matches!(document, acd::Document::Centre(_)));
+        let service_level_short_abandons = rule.into();
+        let centre =
+            Centre { name: "main".into(), service_level_short_abandons, ..Centre::default() };
+        documents.push(acd::Document::Centre(centre.into()));
+        let report = what_if_analysis::run(documents, morning(11), 2, START + 5 * HOUR);
+        report.expect("the configuration is valid").total.counts.visits()
+    };
+    let [excluded, missed, met] =
+        [ShortAbandonRule::Excluded, ShortAbandonRule::Missed, ShortAbandonRule::Met].map(visits);
+
+    assert!(excluded.abandoned_short > 0);
+    assert_eq!(excluded.service_level_calls(), excluded.offered - excluded.abandoned_short);
+    assert_eq!(missed.service_level_calls(), missed.offered);
+    assert_eq!(met.service_level_met, missed.service_level_met + met.abandoned_short);
+}
+
+#[test]
 fn small_queue_limit_rejects_more_calls() {
     let (long, short) = (run(11, queue(), 2), run(11, Queue { waiting_max: 1, ..queue() }, 2));
     assert_eq!(long.total.counts.refused, 0);

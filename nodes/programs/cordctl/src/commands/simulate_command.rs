@@ -89,7 +89,9 @@ use simulation_input::SimulationInput;
 ///   `ready_ms` and `not_ready_ms` give the time that each agent spent logged in and in each
 ///   state. `conversation_ms` is the time that they spent on conversations and on no call.
 ///
-/// The simulated call statistics, both in total and for each queue, have these JSON fields:
+/// The table and all rates count visits to queues, by the centre's rules for the service level. The other
+/// JSON fields count each call once, in its last queue. The simulated call statistics, both in total and
+/// for each queue, have these fields:
 ///
 /// - `offered`, `answered`, `abandoned`: The number of simulated calls that were offered,
 ///   answered and abandoned.

@@ -5,6 +5,8 @@
 //! Erlang B probability for n - 1 agents. Above 0, its density has the weight λ exp(λ H(x) - n μ x),
 //! where H(x) = (1 - exp(-θ x)) / θ. A caller is still there after x with the probability exp(-θ x).
 
+use super::Rating;
+
 /// A series ends at the first term below this share of its sum.
 const PRECISION: f64 = 1e-10;
 /// A sum that exceeds this is rescaled or counts as infinite.
@@ -22,6 +24,7 @@ pub(crate) struct ErlangA {
     pub(crate) ring_seconds: f64,
     pub(crate) threshold_seconds: f64,
     pub(crate) short_abandon_seconds: f64,
+    pub(crate) short_abandon: Rating,
 }
 
 impl ErlangA {
@@ -55,8 +58,7 @@ impl ErlangA {
         fewer + (more - fewer) * servers.fract()
     }
 
-    /// Returns the calls that are answered within the threshold, as a share of those that are not short
-    /// abandons. The statistics define the service level in the same way.
+    /// Returns the service level as the statistics define it.
     pub(crate) fn service_level(&self, servers: u32) -> f64 {
         self.stable_service_level(servers).map_or(0.0, |level| level.clamp(0.0, 1.0))
     }
@@ -83,7 +85,9 @@ impl ErlangA {
         let short = self.short_abandon_seconds.max(self.ring_seconds);
         let counted =
             answered_within(short)? + self.stays(short) * tail(service_rate, queueing(short))?;
-        crate::ratio(answered_within(self.threshold_seconds)?, counted)
+        let Rating { rated, met } = self.short_abandon;
+        let in_time = answered_within(self.threshold_seconds)? + met * (1.0 - counted);
+        crate::ratio(in_time, counted + rated * (1.0 - counted))
     }
 
     /// Returns the mean time for which an offer occupies a server. Some callers hang up during the ring.

@@ -19,6 +19,9 @@ use crate::{
 /// The division of the work only sizes the pools, so it can be rougher than that of the agents.
 const WORK_ROUNDS: usize = 8;
 const AGENT_ROUNDS: usize = 30;
+/// A strict goal also raises the need of queues that are this many shared groups away. With fewer, the
+/// needs of random centres are too low on average, and with more too high.
+const MARGIN_ROUNDS: usize = 3;
 /// Balancing ends when no queue's agents change by more than this share.
 const PRECISION: f64 = 1e-4;
 /// A queue without work gets only the agents whose queues all have none, and a closed queue only those
@@ -105,7 +108,7 @@ impl<'a> Pools<'a> {
     /// Returns the agents to plan for each queue, or `None` if it has work but no group.
     pub(super) fn needs(&self) -> Vec<Option<f64>> {
         let margins: Vec<f64> = (0..self.queues.len()).map(|it| self.margin(it)).collect();
-        let margins = self.with_shared_margins(&margins);
+        let margins = (0..MARGIN_ROUNDS).fold(margins, |it, _| self.with_shared_margins(&it));
         let loads: Vec<f64> = self.queues.iter().map(|queue| Work::of(queue).agents).collect();
 
         let mut needs = vec![0.0; self.queues.len()];
@@ -179,6 +182,7 @@ impl<'a> Pools<'a> {
             ring_seconds: RING_SECONDS,
             threshold_seconds: rules.assumptions.service_level_seconds.into(),
             short_abandon_seconds: rules.short_abandon_seconds.into(),
+            short_abandon: rules.short_abandon,
         };
         Some((model, concurrency))
     }

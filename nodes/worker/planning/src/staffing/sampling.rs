@@ -14,7 +14,7 @@ use api_types::v1::Channel;
 use fastrand::Rng;
 
 use super::{
-    RING_SECONDS,
+    RING_SECONDS, Rating,
     linked::LinkedQueues,
     roster::{self, Duty},
     workload::{Contact, Traffic},
@@ -43,6 +43,7 @@ pub(crate) struct Sampler {
     observed: usize,
     threshold_ms: u64,
     short_abandon_ms: u64,
+    short_abandon: Rating,
     presence: f64,
     interruptions: Interruptions,
     queues: Vec<QueueModel>,
@@ -54,7 +55,7 @@ pub(crate) struct Sampler {
 /// The observed queue's contacts of one quarter hour.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Outcomes {
-    /// Those that are no short abandons.
+    /// Those that count in the service level.
     rated: f64,
     in_time: f64,
 }
@@ -230,6 +231,7 @@ impl Sampler {
             observed,
             threshold_ms: u64::from(rules.assumptions.service_level_seconds) * 1_000,
             short_abandon_ms: u64::from(rules.short_abandon_seconds) * 1_000,
+            short_abandon: rules.short_abandon,
             presence: rules.presence(),
             interruptions: centre.interruptions,
             queues: queues.collect(),
@@ -269,6 +271,14 @@ impl Sampler {
     /// Returns the time after which none of the day's contacts can be answered in time.
     const fn end_ms(&self) -> u64 {
         self.day.end + self.threshold_ms
+    }
+
+    /// Returns how a contact counts if nobody answers it.
+    const fn unanswered(&self, patience_ms: u64) -> Rating {
+        match patience_ms <= self.short_abandon_ms {
+            true => self.short_abandon,
+            false => Rating { rated: 1.0, met: 0.0 },
+        }
     }
 
     fn add_group(&mut self, memberships: &[Membership]) -> usize {
@@ -371,9 +381,10 @@ impl<'a> Run<'a> {
 
         let Contact { arrival_ms, handle_ms, patience_ms } = contact;
         let patience_ms = patience_ms.unwrap_or(u64::MAX).min(model.wait_ms_max);
-        let is_rated = patience_ms > self.model.short_abandon_ms;
+        let expected = self.model.unanswered(patience_ms);
         if let Some(outcomes) = self.outcomes_of(queue, arrival_ms) {
-            outcomes.rated += f64::from(is_rated);
+            outcomes.rated += expected.rated;
+            outcomes.in_time += expected.met;
         }
 
         let leave_ms = arrival_ms.saturating_add(patience_ms);
@@ -457,9 +468,11 @@ impl<'a> Run<'a> {
         let is_answered = answer_ms < leave_ms;
         let outcomes = self.outcomes_of(queue, arrival_ms);
         if let Some(outcomes) = outcomes.filter(|_| is_answered && !is_returned) {
-            outcomes.in_time += f64::from(answer_ms - arrival_ms <= model.threshold_ms);
-            // On arrival, this customer was expected to be a short abandon.
-            outcomes.rated += f64::from(leave_ms - arrival_ms <= model.short_abandon_ms);
+            // On arrival, this customer was counted as if nobody would answer.
+            let expected = model.unanswered(leave_ms - arrival_ms);
+            let is_in_time = answer_ms - arrival_ms <= model.threshold_ms;
+            outcomes.in_time += f64::from(is_in_time) - expected.met;
+            outcomes.rated += 1.0 - expected.rated;
         }
 
         self.sequence += 1;

@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, ops::Range};
 
 use acd::{Agent, Document, Number, Queue, Record, RecordKind};
-use api_types::v1::{Channel, Counts, Inbox, InboxRoute, SegmentKind};
+use api_types::v1::{Channel, Inbox, InboxRoute, SegmentKind, VisitCounts};
 use fastrand::Rng;
 use simulator::{
     AgentBehaviour, AgentShift, CallArrival, CallArrivalProcess, CallerBehaviour, DidTraffic,
@@ -126,7 +126,7 @@ impl Simulation {
     }
 
     /// Simulates the day once. Returns each queue's outcomes by the quarter hour of arrival.
-    pub(crate) fn run(&self, number: u32) -> Result<Vec<Vec<Counts>>, String> {
+    pub(crate) fn run(&self, number: u32) -> Result<Vec<Vec<VisitCounts>>, String> {
         // With the same seeds, every day would be lucky or unlucky at the same hours.
         let seed = self.day.start + u64::from(number);
         let mut rng = Rng::with_seed(seed);
@@ -135,15 +135,15 @@ impl Simulation {
             self.day.contains(&at_ms).then_some(quarter)
         };
         let quarters = ((self.day.end - self.day.start) / QUARTER_MS) as usize;
-        let mut outcomes = vec![vec![Counts::default(); quarters]; self.queues.len()];
+        let mut outcomes = vec![vec![VisitCounts::default(); quarters]; self.queues.len()];
+        let mut unfinished = vec![vec![0; quarters]; self.queues.len()];
 
         let agents = roster::present(&self.agents, self.presence, &mut rng).cloned().collect();
         let mut plan = SimulationPlan { agents, ..Default::default() };
-        for (queue, outcomes) in self.queues.iter().zip(&mut outcomes) {
+        for (queue, unfinished) in self.queues.iter().zip(&mut unfinished) {
             let arrivals = queue.draw_arrivals(&mut rng);
-            // A contact that still waits at the end has no record, so offers are counted here.
             let quarters = arrivals.iter().filter_map(|arrival| quarter_of(arrival.at));
-            quarters.for_each(|quarter| outcomes[quarter].offered += 1);
+            quarters.for_each(|quarter| unfinished[quarter] += 1);
             queue.add_to(&mut plan, CallArrivalProcess::Recorded(arrivals));
         }
 
@@ -155,24 +155,29 @@ impl Simulation {
                 }
                 _ => None,
             };
-            let visit = contact.into_iter().flatten().find(|it| it.kind() == SegmentKind::Queue);
-            let Some(visit) = visit else { return };
-            let queue = self.queues.binary_search_by(|it| it.name.cmp(&visit.queue));
-            let (Ok(queue), Some(quarter)) = (queue, quarter_of(visit.from_ms)) else { return };
-
-            let counts = &mut outcomes[queue][quarter];
-            if visit.result == "answered" {
-                counts.answered += 1;
-                counts.within_threshold += u64::from(visit.within_threshold);
-                counts.wait_ms += visit.until_ms.saturating_sub(visit.from_ms);
-            } else if visit.result == "abandoned" {
-                counts.abandoned += 1;
-                counts.abandoned_short += u64::from(visit.short_abandon);
-            }
+            let segments = || contact.into_iter().flatten();
+            let first = segments().find(|it| it.kind() == SegmentKind::Queue);
+            let Some((first, visit)) = first.zip(segments().find_map(|it| it.visit)) else {
+                return;
+            };
+            let queue = self.queues.binary_search_by(|it| it.name.cmp(&first.queue));
+            let (Ok(queue), Some(quarter)) = (queue, quarter_of(first.from_ms)) else { return };
+            outcomes[queue][quarter].count(&visit);
+            unfinished[queue][quarter] = u64::saturating_sub(unfinished[queue][quarter], 1);
         };
         let documents = self.documents.clone();
         what_if_analysis::run_with_observer(documents, plan, seed, self.horizon_ms, &mut count)
             .map_err(|rejection| format!("the configuration cannot be simulated: {rejection}"))?;
+
+        // A contact without a record is late, unless it came after the closing and is due on another day.
+        for ((queue, outcomes), unfinished) in self.queues.iter().zip(&mut outcomes).zip(unfinished)
+        {
+            let open = queue.traffic.starts().filter(|(_, quarter)| quarter.is_open);
+            let last_open = open.filter_map(|(start_ms, _)| quarter_of(start_ms)).last();
+            for (quarter, (outcomes, contacts)) in outcomes.iter_mut().zip(unfinished).enumerate() {
+                outcomes.count_waiting(contacts, Some(quarter) <= last_open);
+            }
+        }
         Ok(outcomes)
     }
 }

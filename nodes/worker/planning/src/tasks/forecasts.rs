@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use api_types::v1::{
-    Counts, Forecast, ForecastDay, ForecastList, ForecastSummary, GetForecastRequest,
-    ListForecastsRequest, SimulateStaffingRequest, SimulatedInterval, StaffingSimulation,
+    Forecast, ForecastDay, ForecastList, ForecastSummary, GetForecastRequest, ListForecastsRequest,
+    SimulateStaffingRequest, SimulatedInterval, StaffingSimulation, VisitCounts,
 };
 
 use super::{Context, Failure, SIMULATIONS, STEPS, compute, inputs::Backtests};
@@ -144,7 +144,7 @@ pub(super) async fn simulate(
 }
 
 /// Adds up one queue's outcomes in all runs. The seeds are fixed, so the same plan gives the same result.
-async fn run_all(simulation: Simulation, position: usize) -> Result<Vec<Counts>, Failure> {
+async fn run_all(simulation: Simulation, position: usize) -> Result<Vec<VisitCounts>, Failure> {
     if simulation.contacts() > SIMULATED_CONTACTS_MAX {
         return Err(Failure::Refused(format!(
             "the queues that share these agents expect {:.0} contacts on that day, but a simulation \
@@ -157,7 +157,7 @@ async fn run_all(simulation: Simulation, position: usize) -> Result<Vec<Counts>,
         let simulation = Arc::clone(&simulation);
         let outcomes = compute(&SIMULATIONS, move || simulation.run(number)).await?;
         let outcomes = outcomes.map_err(Failure::Refused)?.swap_remove(position);
-        totals.resize(outcomes.len(), Counts::default());
+        totals.resize(outcomes.len(), VisitCounts::default());
         totals.iter_mut().zip(&outcomes).for_each(|(total, counts)| total.add(counts));
     }
     Ok(totals)
@@ -194,8 +194,8 @@ fn summarise(forecast: &Forecast) -> ForecastSummary {
     }
 }
 
-fn sum(outcomes: &[Counts]) -> Counts {
-    let mut total = Counts::default();
+fn sum(outcomes: &[VisitCounts]) -> VisitCounts {
+    let mut total = VisitCounts::default();
     outcomes.iter().for_each(|counts| total.add(counts));
     total
 }

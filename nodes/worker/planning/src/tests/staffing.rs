@@ -1,6 +1,6 @@
 //! Compares the staffing formulas with textbook formulas and with the simulator.
 
-use api_types::v1::{SimulateStaffingRequest, StaffingSimulation};
+use api_types::v1::{ShortAbandonRule, SimulateStaffingRequest, StaffingSimulation};
 
 use super::*;
 use crate::staffing::erlang::ErlangA;
@@ -50,6 +50,36 @@ pub(super) async fn service_levels(
     (fixture.forecast("q", "").await.intervals[24].service_level.expect("a prediction"), simulated)
 }
 
+#[tokio::test]
+async fn plan_and_simulator_count_short_abandons_as_the_centre_does() {
+    for is_linked in [false, true] {
+        let mut levels = Vec::new();
+        for rule in [ShortAbandonRule::Missed, ShortAbandonRule::Excluded, ShortAbandonRule::Met] {
+            let queues = if is_linked { "queues: [q, r]" } else { "queues: [q]" };
+            let (agents, shifts) = team("a", 8, queues);
+            let documents = format!(
+                "--- {{ kind: Queue, name: q, patience_seconds: 60, short_abandon_seconds: 15 }}
+--- {{ kind: Queue, name: r }}\n{agents}"
+            );
+            let mut fixture = Fixture::new(TODAY, &documents);
+            let mut centre = acd::Centre { name: "main".into(), ..Default::default() };
+            centre.set_service_level_short_abandons(rule);
+            let kind = Some(document::Kind::Centre(centre.into()));
+            fixture.task.documents.push(api_types::v1::Document { kind, ..Default::default() });
+            fixture.fill("q", weeks_before(2, TODAY), |_, hour| office(hour) * 0.75).await;
+            fixture.import_shifts(&shifts).await.expect("the shifts are valid");
+
+            let planned = fixture.forecast("q", "").await.intervals[24].service_level;
+            let simulated = simulate(&fixture, "q").await.expect("a simulation").intervals;
+            let simulated = simulated[20..28].iter().filter_map(|it| it.service_level);
+            let planned = planned.expect("a prediction");
+            assert_near(planned, simulated.sum::<f64>() / 8.0, 0.04);
+            levels.push(planned);
+        }
+        assert!(levels[0] + 0.03 < levels[1] && levels[1] + 0.02 < levels[2], "{levels:?}");
+    }
+}
+
 #[test]
 fn formula_agrees_with_erlang_c_and_with_the_poisson_case() {
     for (servers, load) in [(1, 0.5), (14, 10.0), (210, 200.0), (5_050, 5_000.0)] {
@@ -60,6 +90,7 @@ fn formula_agrees_with_erlang_c_and_with_the_poisson_case() {
             ring_seconds: 0.0,
             threshold_seconds: 20.0,
             short_abandon_seconds: 0.0,
+            short_abandon: Default::default(),
         };
         let blocked = (1..=servers).fold(1.0, |b, n| load * b / (f64::from(n) + load * b));
         let delayed = blocked / (1.0 - load / f64::from(servers) * (1.0 - blocked));

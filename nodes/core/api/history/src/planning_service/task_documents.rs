@@ -119,6 +119,7 @@ impl Requester {
             Kind::Centre(centre) => Kind::Centre(Box::new(Centre {
                 name: centre.name.clone(),
                 interrupted_by: centre.interrupted_by.clone(),
+                service_level_short_abandons: centre.service_level_short_abandons,
                 ..Centre::default()
             })),
             Kind::Number(Number { queue, priority, .. }) => Kind::Number(Number {

@@ -162,7 +162,9 @@ fn metric_label(name: &str) -> &str {
     match name {
         "places lost" => "times a caller moved back in the queue",
         "of these short" => "short abandons (included in abandoned)",
+        "moved on" => "overflowed, or went to voicemail or a callback",
         "refused" => "rejected",
+        "closed" => "outside business hours (not offered)",
         "unfinished" => "still active at the end",
         "agents signed in" => "agents logged in",
         "average talk, s" => "average talk time, s",

@@ -4,7 +4,7 @@
 
 use std::{fmt::Write as _, sync::Arc};
 
-use api_types::v1::Counts;
+use api_types::v1::VisitCounts;
 use history_db::planning::{Activity, ActivityCatalog, Shift};
 
 use super::*;
@@ -147,11 +147,16 @@ impl RandomCentre {
     }
 
     /// Returns the outcomes of each queue and quarter hour in the routing code.
-    fn simulate(&self, linked: &LinkedQueues, shifts: &[Shift], runs: u32) -> Vec<Vec<Counts>> {
+    fn simulate(
+        &self,
+        linked: &LinkedQueues,
+        shifts: &[Shift],
+        runs: u32,
+    ) -> Vec<Vec<VisitCounts>> {
         let duties = roster::duties(&self.centre, shifts, &roster::with_next_day(&period()));
         // The first queue has the longest target, and so needs the longest run.
         let simulation = Simulation::new(linked, 0, period(), &duties[0]);
-        let mut totals = vec![vec![Counts::default(); 96]; self.traffic.len()];
+        let mut totals = vec![vec![VisitCounts::default(); 96]; self.traffic.len()];
         for run in 1..=runs {
             let outcomes = simulation.run(run).expect("the configuration is valid");
             let pairs = totals.iter_mut().flatten().zip(outcomes.iter().flatten());
@@ -225,8 +230,8 @@ fn shift(agent: usize, period: Range<u64>) -> Shift {
     Shift { day: day(DATE), agent: format!("a{agent}"), activities }
 }
 
-fn service_level(quarters: &[Counts]) -> Option<f64> {
-    let mut total = Counts::default();
+fn service_level(quarters: &[VisitCounts]) -> Option<f64> {
+    let mut total = VisitCounts::default();
     quarters.iter().for_each(|counts| total.add(counts));
     total.service_level_permille().map(|permille| permille as f64 / 1_000.0)
 }
