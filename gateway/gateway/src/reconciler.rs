@@ -163,6 +163,8 @@ pub(crate) struct ReconcilerConfig {
     /// The time to wait, after the cluster has accepted a new call, for it to say what to do with
     /// the call. After that, the gateway asks whether the call still exists.
     pub(crate) first_order_timeout_ms: u64,
+    /// The time after which a new call that the cluster has not accepted gets a 503 response.
+    pub(crate) setup_wait_ms: u64,
     /// The interval in milliseconds between the OPTIONS requests that keep a phone's NAT mapping
     /// open. A request is used because the phone answers it, and many routers refresh a mapping
     /// only when the phone sends something.
@@ -220,7 +222,8 @@ pub(crate) struct LegReconciler {
     /// reported to the cluster.
     queued_ends: VecDeque<leg_end_reports::QueuedLegEndReport>,
     /// The legs for which this gateway has sent a BYE that is still unanswered. Each leg's end is
-    /// reported to the cluster when the response arrives or the BYE times out.
+    /// reported to the cluster when the response arrives or the BYE times out. A refused call waits here
+    /// for the reply to its offer.
     unconfirmed_ends: HashMap<MediaLegId, LegEndReport>,
     /// The legs that belong to a call recording.
     recorded_legs: HashMap<MediaLegId, RecordedLeg>,

@@ -37,12 +37,12 @@ pub(crate) enum CommandUrgency {
 /// Tells a SIP worker which of its commands a reply from the cluster belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CommandReplyTag {
-    /// An `OfferCall` command, which submits a new incoming call.
-    Offer { call: u64, generation: u32 },
+    /// An `OfferCall` command, which submits a new incoming call. It is withdrawn at `refused_at_ms`.
+    Offer { call: u64, generation: u32, refused_at_ms: Option<u64> },
     /// An `AnswerLeg` command, which reports that an outbound leg was answered.
     Answer { call: u64, leg: u32, generation: u32 },
-    /// An `EndLeg` command, which reports that a leg has ended.
-    End { call: u64, leg: u32, generation: u32 },
+    /// An `EndLeg` command, which reports that a leg has ended. Each attempt to send it says how long ago.
+    End { call: u64, leg: u32, generation: u32, ended_at_ms: u64 },
     /// An `EndLeg` command with the cause `Lost`. The gateway sends it when it still has a call leg
     /// but the cluster has sent no desired state for that leg.
     Lost { call: u64, leg: u32, generation: u32 },

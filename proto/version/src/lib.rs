@@ -362,6 +362,8 @@ features! {
     /// Each visit to a queue has an outcome and each piece of an agent's work is recorded, and the
     /// figures are computed from those.
     VisitsAndWork = 16,
+    /// Gateways that are cut off from the nodes together keep their calls if they return together.
+    GatewayPartitions = 16,
 }
 
 impl Feature {

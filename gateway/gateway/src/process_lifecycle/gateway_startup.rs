@@ -302,6 +302,7 @@ impl GatewayStartupContext {
                 legs_max: config.limits.legs_max,
                 nat_keepalive_ms: config.nat_keepalive_ms,
                 first_order_timeout_ms: config.limits.first_order_timeout_ms,
+                setup_wait_ms: config.setup_wait_ms,
                 metrics: self.metrics(),
                 sip_trace: Arc::clone(&self.sip_trace),
                 trunks: Arc::clone(&status.trunks),

@@ -21,13 +21,13 @@ impl LegReconciler {
     ) {
         self.now_ms = now_ms;
         match ticket {
-            CommandReplyTag::Offer { call, generation } => {
+            CommandReplyTag::Offer { call, generation, .. } => {
                 self.on_offer_outcome(now_ms, MediaLegId { call, leg: 1 }, generation, &reply)
             }
             CommandReplyTag::Answer { call, leg, generation } => {
                 self.on_answer_outcome(now_ms, MediaLegId { call, leg }, generation, &reply)
             }
-            CommandReplyTag::End { call, leg, generation } => {
+            CommandReplyTag::End { call, leg, generation, .. } => {
                 self.tombstone_leg(now_ms, MediaLegId { call, leg }, generation)
             }
             CommandReplyTag::Lost { call, leg, generation } => {
@@ -69,6 +69,7 @@ impl LegReconciler {
         };
 
         let invite = self.pending_invites.remove(&key);
+        self.settle_refused_offer(key, matches!(reply, CommandOutcome::Accepted(_)));
         if self.emergency_calls.is_standalone(key.call) {
             if matches!(reply, CommandOutcome::Rejected(_)) {
                 self.on_standalone_offer_rejected(key.call);

@@ -1,12 +1,18 @@
 //! Reports the end of a call leg to the cluster. A report waits briefly for the leg's media quality
 //! statistics and, if this gateway hung up, for the response to its BYE.
 
+use std::collections::hash_map::Entry;
+
 use cluster_version::Feature;
 use media::{MediaLegId, QualityReport};
 use proto::v1::{self, command::Kind};
 use sip::{HangupFault, LegId};
 
-use super::{LegReconciler, desired_leg_state::CALLER_LEG};
+use super::{
+    LegReconciler,
+    call_leg::{CallLeg, LegAcceptanceStatus},
+    desired_leg_state::CALLER_LEG,
+};
 use crate::shard_messages::{CommandReplyTag, CommandUrgency};
 
 /// Maximum time in milliseconds for which reporting the end of a leg waits for its media quality
@@ -82,6 +88,7 @@ impl LegReconciler {
             codec: String::new(),
             drop_cause: drop_cause.into(),
             sip_messages: if keeps_ladder { details.ladder.to_steps() } else { Vec::new() },
+            delay_ms: 0,
         };
         let is_stored = Feature::LegRecords.is_enabled(self.view.cluster_version) && !was_cancelled;
         is_stored.then(|| Box::new(report))
@@ -160,12 +167,17 @@ impl LegReconciler {
     }
 
     /// Reports the end of a leg. If the cluster requested the hangup and the BYE has no response
-    /// yet, the report is held until it has one.
+    /// yet, the report is held until it has one. So is that of a refused call until its offer has a reply.
     fn submit_or_hold_end(&mut self, report: LegEndReport) {
         let ordered =
             report.is_ordered() && Feature::MediaQuality.is_enabled(self.view.cluster_version);
         let MediaLegId { call, leg } = report.key();
-        if ordered && self.endpoint.has_pending_bye(LegId { tenant: report.tenant, call, leg }) {
+        let is_pending = |leg: &CallLeg| leg.acceptance == LegAcceptanceStatus::Pending;
+        let is_refused =
+            report.end.sip_status == 503 && self.legs.get(&report.key()).is_some_and(is_pending);
+        if is_refused
+            || ordered && self.endpoint.has_pending_bye(LegId { tenant: report.tenant, call, leg })
+        {
             self.unconfirmed_ends.insert(report.key(), report);
         } else {
             self.submit_end(report);
@@ -181,6 +193,20 @@ impl LegReconciler {
         self.submit_end(report);
     }
 
+    /// Reports the end of a call that was refused before its offer had a reply, if the cluster has
+    /// accepted it. Otherwise, a call with its ID belongs to the gateway that the carrier tried next.
+    pub(super) fn settle_refused_offer(&mut self, key: MediaLegId, is_accepted: bool) {
+        let Entry::Occupied(held) = self.unconfirmed_ends.entry(key) else { return };
+        if held.get().end.sip_status != 503 {
+            return;
+        }
+        let report = held.remove();
+        match is_accepted {
+            true => self.submit_end(report),
+            false => self.remove_leg(key),
+        }
+    }
+
     fn submit_end(&mut self, report: LegEndReport) {
         let (key, LegEndReport { tenant, generation, end }) = (report.key(), report);
         // The cluster already knows about a hangup that it requested, so that report is not urgent.
@@ -189,7 +215,8 @@ impl LegReconciler {
         } else {
             CommandUrgency::Urgent
         };
-        let ticket = CommandReplyTag::End { call: key.call, leg: key.leg, generation };
+        let ended_at_ms = self.now_ms;
+        let ticket = CommandReplyTag::End { call: key.call, leg: key.leg, generation, ended_at_ms };
         let reported = self.submit(tenant, Kind::EndLeg(end), urgency, Some(ticket));
         if !reported && self.legs.get(&key).is_some_and(|leg| leg.generation == generation) {
             self.remove_leg(key);

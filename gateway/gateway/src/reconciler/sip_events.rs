@@ -357,7 +357,8 @@ impl LegReconciler {
 
         // Keep the INVITE until the reply arrives, which may say that another gateway owns the
         // call.
-        let ticket = CommandReplyTag::Offer { call: id.call, generation };
+        let refused_at_ms = (!emergency).then(|| now_ms + self.config.setup_wait_ms);
+        let ticket = CommandReplyTag::Offer { call: id.call, generation, refused_at_ms };
         if admitted && self.submit(id.tenant, command, CommandUrgency::Urgent, Some(ticket)) {
             self.config.metrics.calls_offered.inc();
             let inbound = self

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use proto::v1::{self, outcome::Result as OutcomeResult};
+use proto::v1::{self, command::Kind, outcome::Result as OutcomeResult};
 
 use crate::{
     observability::call_tracing::CallTraceSampler,
@@ -58,11 +58,25 @@ impl PendingCommand {
     /// Returns the command as it is sent at this time.
     fn command_at(&self, now_ms: u64) -> v1::Command {
         let mut command = self.request.command.clone();
-        if let Some(v1::command::Kind::ReportRecordingCode(report)) = &mut command.kind
-            && let Some(CommandReplyTag::RecordingCode { pressed_at_ms }) = self.request.ticket
-        {
-            // `submitted_ms` can be later, because commands are not read during a leader search.
-            report.delay_ms = now_ms.saturating_sub(pressed_at_ms);
+        // `submitted_ms` can be later than these times, because commands are not read during a leader
+        // search.
+        match (&mut command.kind, &self.request.ticket) {
+            (
+                Some(Kind::ReportRecordingCode(report)),
+                Some(CommandReplyTag::RecordingCode { pressed_at_ms }),
+            ) => report.delay_ms = now_ms.saturating_sub(*pressed_at_ms),
+            (
+                Some(Kind::EndLeg(v1::EndLeg { report: Some(report), .. })),
+                Some(CommandReplyTag::End { ended_at_ms, .. }),
+            ) => report.delay_ms = now_ms.saturating_sub(*ended_at_ms),
+            // The caller is gone, but an earlier attempt may have been applied. The shard then repeats its
+            // reply for this ID. Otherwise it rejects the stand-in, because no leg has the number 0.
+            (kind, Some(CommandReplyTag::Offer { call, refused_at_ms: Some(at_ms), .. }))
+                if *at_ms < now_ms =>
+            {
+                *kind = Some(Kind::EndLeg(v1::EndLeg { call: *call, ..v1::EndLeg::default() }));
+            }
+            _ => {}
         }
         command
     }

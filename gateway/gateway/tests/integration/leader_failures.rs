@@ -114,7 +114,7 @@ async fn gateway_switches_away_from_a_silent_leader() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unanswered_offer_is_rejected_after_the_setup_timeout() {
-    let cluster = MockCluster::start(1).await;
+    let cluster = MockCluster::start(2).await;
     let mut config = config(&cluster);
     config.setup_wait_ms = 600;
     let gateway = ready_gateway(config).await;
@@ -127,11 +127,43 @@ async fn unanswered_offer_is_rejected_after_the_setup_timeout() {
     assert!(!refusal.header("Retry-After").is_empty());
     assert!(began.elapsed() >= Duration::from_millis(500));
     let offer = cluster.wait_for_offer().await;
-    // The caller got a 503, but the gateway's `OfferCall` command may still be committed later. The
+    // The caller got a 503, but the gateway's `OfferCall` command turns out to have been committed. The
     // gateway must therefore also report that the call has ended.
+    cluster.withhold_replies(false);
+    cluster.set_leader(Some(1));
     cluster.wait_for_end(offer.call, 1).await;
     let row = cluster.wait_for_refusal("unavailable").await;
     assert_eq!((row.number.as_str(), row.sip_status, row.tenant_number), ("5000", 503, 1));
+    gateway.stop().await;
+}
+
+/// The carrier tries another gateway after a 503, and the call has the same ID there.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn call_that_was_refused_without_a_leader_is_neither_offered_nor_ended_later() {
+    let cluster = MockCluster::start(1).await;
+    let mut config = config(&cluster);
+    config.setup_wait_ms = 600;
+    let gateway = ready_gateway(config).await;
+    cluster.set_leader(None);
+    let mut caller = SipPeer::udp(gateway.sip()).await;
+    caller.send(&caller.invite("refused", "5000")).await;
+    caller.expect("SIP/2.0 503").await;
+
+    cluster.set_leader(Some(0));
+    let withdrawn = || {
+        let mut kinds = cluster.submissions().into_iter().filter_map(|(_, it)| it.command?.kind);
+        kinds.find(|kind| matches!(kind, Kind::EndLeg(end) if end.leg == 0))
+    };
+    wait_until("the withdrawn offer", withdrawn).await;
+    wait_until("the gateway to be ready", || gateway.is_ready().then_some(())).await;
+    caller.send(&caller.invite("next", "5000")).await;
+    let is_next = |kind: &Kind| {
+        matches!(kind, Kind::OfferCall(it) if it.sip_call_id.starts_with("next")).then_some(())
+    };
+    wait_until("the next call", || cluster.find_commands(is_next).pop()).await;
+
+    let is_end = |kind: &Kind| matches!(kind, Kind::EndLeg(end) if end.leg == 1).then_some(());
+    assert_eq!(cluster.find_commands(is_end), []);
     gateway.stop().await;
 }
 
@@ -147,7 +179,6 @@ async fn no_agent_rings_for_a_caller_who_already_left() {
     caller.send(&caller.invite("early", "5000")).await;
     caller.expect("SIP/2.0 503").await;
     let offer = cluster.wait_for_offer().await;
-    cluster.wait_for_end(offer.call, 1).await;
     cluster.order(offer.call, 2, ring(&agent));
     assert_eq!(cluster.wait_for_end(offer.call, 2).await.cause(), EndCause::Ordered);
     agent.expect_none("INVITE", Duration::from_millis(300)).await;

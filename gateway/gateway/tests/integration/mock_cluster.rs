@@ -542,6 +542,16 @@ impl MockClusterState {
         }
         let rejected = match kind {
             Kind::OfferCall(_) => self.rejections.pop(),
+            // This stands in for an offer, which is accepted only if it has arrived before.
+            Kind::EndLeg(ref end) if end.leg == 0 => {
+                let is_offer = |(node, it): &(usize, Submission)| {
+                    let kind = it.command.as_ref().and_then(|command| command.kind.as_ref());
+                    it.id == Some(id)
+                        && matches!(kind, Some(Kind::OfferCall(_)))
+                        && Some(*node) != self.leader
+                };
+                (!self.submissions.iter().any(is_offer)).then_some(RejectionCode::UnknownCall)
+            }
             ref kind if self.is_stale(kind) => Some(RejectionCode::Stale),
             Kind::AnswerLeg(_) => self.reject_answers.then_some(RejectionCode::WrongState),
             // A gateway only reports a call leg as lost if the cluster did not list that leg, so

@@ -20,7 +20,7 @@ pub(crate) fn set_call_timer(cx: &mut Context, key: CallKey) {
 /// Returns the call's earliest deadline.
 pub(crate) fn call_deadline(cx: &Context, call: &Call) -> Option<Timestamp> {
     if let Some(since) = call.orphaned_since {
-        return Some(since.saturating_add(cx.limits.orphan_timeout_ms));
+        return call.adopted_at.or(Some(since.saturating_add(cx.limits.orphan_timeout_ms)));
     }
     let state = match &call.state {
         CallState::InFlow | CallState::Waiting | CallState::Ended { .. } => None,

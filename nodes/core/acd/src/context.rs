@@ -78,6 +78,8 @@ pub(crate) struct Context<P: ?Sized = dyn Any> {
     /// Why the current command turns calls away, by call and the caller's leg. It is empty between
     /// commands.
     pub(crate) refusals: BTreeMap<(CallId, u32), CallRefusal>,
+    /// How long ago the hang-up happened that is being applied. It is 0 at any other time.
+    pub(crate) hang_up_delay_ms: u64,
     /// The outputs of the current command. It is empty between commands.
     pub(crate) out: StateMachineOutput,
 
@@ -117,6 +119,7 @@ impl<P> Context<P> {
             recording_worklist: Vec::new(),
             wait_sample_worklist: Vec::new(),
             refusals: BTreeMap::new(),
+            hang_up_delay_ms: 0,
             out: StateMachineOutput::default(),
             parts,
         }

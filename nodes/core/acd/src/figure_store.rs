@@ -83,6 +83,10 @@ impl FigureStore {
         self.today.get(queue).copied().unwrap_or_default()
     }
 
+    pub(crate) fn add_to_today(&mut self, queue: &Name, visits: &VisitCounts) {
+        self.today.entry(queue.clone()).or_default().add(visits);
+    }
+
     pub(crate) fn forget_today(&mut self, queue: &str) {
         self.today.remove(queue);
     }

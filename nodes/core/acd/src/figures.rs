@@ -13,9 +13,21 @@ pub(crate) use work::{
 };
 
 use cluster_version::Feature;
+use core_types::v1::EndLeg;
 
 use crate::Timestamp;
 use crate::context::Context;
+
+/// A report that is sent within this time has only waited for its batch.
+const DELAY_MS_MIN: u64 = 250;
+
+/// Returns for how long the report of a leg's end has waited for a leader. That is neither talk time nor
+/// waiting time.
+pub(crate) fn report_delay_ms(cx: &Context, end: &EndLeg) -> u64 {
+    let delay_ms = end.report.as_ref().map_or(0, |report| report.delay_ms);
+    let counts = delay_ms >= DELAY_MS_MIN && Feature::VisitsAndWork.is_enabled(cx.cluster_version);
+    if counts { delay_ms } else { 0 }
+}
 
 /// Returns whether a contact that began at this time is counted. The released counters stand for the
 /// ones from before cluster version 16.

@@ -12,7 +12,7 @@ pub(crate) use gateway_drain::{drain_gateway, hand_over_stable_calls, return_cal
 pub(crate) use gateway_failover::expire_orphaned_call;
 
 use cluster_version::Feature;
-use core_types::v1::GatewayFault;
+use core_types::v1::{GatewayFault, LoseGateway};
 
 use crate::call_store::{CallState, ReleaseReason};
 use crate::commands::{CommandAccepted, CommandReply, invalid, stale};
@@ -22,7 +22,7 @@ use crate::parts::Parts;
 use crate::slab_table::{CallKey, GatewayKey};
 use crate::state_machine_output::CallOutcome;
 use crate::{Name, agents, calls, ivr, leg_records, queues};
-use gateway_failover::{adopt_orphaned_calls, fail_over_calls};
+use gateway_failover::{adopt_orphaned_calls, await_other_gateways, fail_over_calls, orphan_calls};
 
 pub(crate) fn attach_gateway(
     cx: &mut Context<Parts>,
@@ -60,7 +60,12 @@ pub(crate) fn attach_gateway(
         if !was_up {
             gateway.since = cx.now;
             agents::resend_routes_via(cx, id);
-            gateway_available(cx, key);
+            if Feature::GatewayPartitions.is_enabled(cx.cluster_version) {
+                await_other_gateways(cx, key);
+                cx.gateways.mark_draining_calls(&cx.calls);
+            } else {
+                gateway_available(cx, key);
+            }
         }
         // A reconnecting gateway may now deliver old DTMF digits. For callers whose IVR input
         // was interrupted by a failover, keep ignoring digits a little longer.
@@ -147,13 +152,16 @@ pub(crate) fn report_gateway_crash(
     Ok(CommandAccepted)
 }
 
-pub(crate) fn lose_gateway(cx: &mut Context<Parts>, id: &str, incarnation: u64) -> CommandReply {
-    let key = cx.gateways.gateway_key(id, incarnation)?;
+pub(crate) fn lose_gateway(cx: &mut Context<Parts>, request: &LoseGateway) -> CommandReply {
+    let id = &request.gateway;
+    let key = cx.gateways.gateway_key(id, request.incarnation)?;
     if cx.gateways[key].up {
         cx.gateways[key].up = false;
         cx.gateways[key].since = cx.now;
         agents::drop_connection_contacts(cx, id);
-        if supports_failover(cx.cluster_version) {
+        if request.are_all_cut_off && Feature::GatewayPartitions.is_enabled(cx.cluster_version) {
+            orphan_calls(cx, key);
+        } else if supports_failover(cx.cluster_version) {
             let sip: Name = cx.gateways[key].sip.as_str().into();
             fail_over_calls(cx, key, &sip);
         } else {

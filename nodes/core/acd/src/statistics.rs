@@ -2,12 +2,13 @@
 //! service level are computed later from these counts.
 
 use cluster_version::Feature;
-use core_types::v1::{Channel, SegmentKind};
+use core_types::v1::{Channel, ImportStatistics, SegmentKind};
 use router::{AgentState, StateChange};
 
 use crate::Timestamp;
 use crate::call_statistics::Counts;
 use crate::call_store::{Call, CallState, ConnectedParty, ReleaseReason, SegmentResult};
+use crate::commands::{CommandAccepted, CommandReply};
 use crate::context::Context;
 use crate::figure_store::{FigureStore, Subject};
 use crate::router_state::{channel_of, occupying_channel};
@@ -378,6 +379,23 @@ pub(crate) fn end_interval(cx: &mut Context) {
     }
     write_all_counts(cx);
     cx.statistics.begin_interval(now, &mut cx.timers);
+}
+
+/// Accepts a chunk of past statistics, which the node stores, and adds its visits of today to the live
+/// figures.
+pub(crate) fn import(cx: &mut Context, request: &ImportStatistics) -> CommandReply {
+    let is_new = cx.statistics.count_import(request.backup_ms, request.chunk)?;
+    if is_new && Feature::VisitsAndWork.is_enabled(cx.cluster_version) {
+        // Before its first midnight, a tenant knows only when its day ends.
+        let midnight = cx.statistics.day_ends().saturating_sub(96 * INTERVAL_MS);
+        for row in request.recent.iter().filter(|row| row.from_ms >= midnight) {
+            if let (Some(queue), Some(visits)) = (cx.router.queues().find(&row.queue), &row.visits)
+            {
+                cx.figures.add_to_today(cx.router[queue].name(), visits);
+            }
+        }
+    }
+    Ok(CommandAccepted)
 }
 
 /// Prepares for cluster version 16. What has been counted so far is written without visits and work, so

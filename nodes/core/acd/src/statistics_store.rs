@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::business_hours::midnight_after;
 use crate::call_statistics::Counts;
-use crate::commands::{CommandAccepted, CommandReply, wrong_state};
+use crate::commands::{CommandRejection, wrong_state};
 use crate::config_document::Zone;
 use crate::tenant_limits::INTERVAL_MS;
 use crate::timer_queue::{TenantTimer, TimerQueue};
@@ -78,7 +78,12 @@ impl StatisticsStore {
         self.imported
     }
 
-    pub(crate) fn count_import(&mut self, backup_ms: u64, chunk: u32) -> CommandReply {
+    /// Returns false for a chunk that has been imported before.
+    pub(crate) fn count_import(
+        &mut self,
+        backup_ms: u64,
+        chunk: u32,
+    ) -> Result<bool, CommandRejection> {
         let next = if self.imported.0 == backup_ms { self.imported.1 } else { 0 };
         if chunk > next {
             return wrong_state(
@@ -86,6 +91,6 @@ impl StatisticsStore {
             );
         }
         self.imported = (backup_ms, next.max(chunk.saturating_add(1)));
-        Ok(CommandAccepted)
+        Ok(chunk == next)
     }
 }

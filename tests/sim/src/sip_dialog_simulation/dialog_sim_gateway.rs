@@ -129,6 +129,7 @@ impl SipDialogSimulation {
         self.log(&format!("the lease of g{} expires", index + 1));
         self.gateways[index].attached = false;
         let _ = self.apply(Kind::LoseGateway(LoseGateway {
+            are_all_cut_off: false,
             gateway: DialogSimGateway::name(index),
             incarnation,
         }));

@@ -189,3 +189,34 @@ fn each_retry_of_a_recording_code_says_how_long_ago_it_was_dialled() {
         assert_eq!(report.delay_ms, now_ms - 100);
     }
 }
+
+/// Returns what is sent for one command at each of some times.
+fn attempts<const N: usize>(kind: Kind, ticket: CommandReplyTag, times_ms: [u64; N]) -> [Kind; N] {
+    let (command, urgency) = (v1::Command { kind: Some(kind) }, CommandUrgency::Urgent);
+    let mut pending = pending();
+    pending.submit(0, ShardCommand { command, urgency, worker: 0, ticket: Some(ticket) });
+    times_ms.map(|now_ms| {
+        pending.resend_all(now_ms);
+        pending.next_batch(now_ms).unwrap().submissions.remove(0).command.unwrap().kind.unwrap()
+    })
+}
+
+#[test]
+fn each_retry_of_a_hangup_says_how_long_ago_it_was() {
+    let end = v1::EndLeg { report: Some(Box::default()), ..Default::default() };
+    let ticket = CommandReplyTag::End { call: 7, leg: 1, generation: 0, ended_at_ms: 100 };
+    let delays = attempts(Kind::EndLeg(end), ticket, [100, 6_100]).map(|sent| match sent {
+        Kind::EndLeg(end) => end.report.unwrap().delay_ms,
+        other => panic!("{other:?}"),
+    });
+    assert_eq!(delays, [0, 6_000]);
+}
+
+#[test]
+fn refused_call_is_no_longer_offered() {
+    let offer = Kind::OfferCall(v1::OfferCall { call: 7, ..Default::default() });
+    let ticket = CommandReplyTag::Offer { call: 7, generation: 0, refused_at_ms: Some(5_000) };
+    let [early, late] = attempts(offer.clone(), ticket, [5_000, 5_001]);
+    assert_eq!(early, offer);
+    assert!(matches!(late, Kind::EndLeg(v1::EndLeg { call: 7, leg: 0, .. })), "{late:?}");
+}

@@ -195,6 +195,7 @@ pub(crate) fn end_leg(cx: &mut Context<Parts>, end: &EndLeg) -> CommandReply {
     // A phone that hangs up because of a fault has not finished its conversation.
     let is_talking = matches!(cx.calls[key].state, CallState::Talking(_));
     let is_cut_off = is_dropped && is_talking && cause == EndCause::Hangup;
+    cx.hang_up_delay_ms = crate::figures::report_delay_ms(cx, end);
     active_leg_ended(
         cx,
         key,
@@ -202,6 +203,7 @@ pub(crate) fn end_leg(cx: &mut Context<Parts>, end: &EndLeg) -> CommandReply {
         end,
         moved_to,
     );
+    cx.hang_up_delay_ms = 0;
     if was_dialled {
         calls::pass_on_refusal(cx, key, end);
     }

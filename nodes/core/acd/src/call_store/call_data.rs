@@ -26,6 +26,8 @@ pub(crate) struct Call {
     /// The time since which the call has had no gateway. Its other deadlines are suspended
     /// meanwhile.
     pub(crate) orphaned_since: Option<Timestamp>,
+    /// When an orphaned call fails over, unless its own gateway has returned by then.
+    pub(crate) adopted_at: Option<Timestamp>,
     pub(crate) number: Name,
     pub(super) caller: Name,
     /// The caller ID in E.164 form, if the gateway could normalise it.
@@ -109,6 +111,7 @@ impl Call {
             gateway,
             owner_epoch: 1,
             orphaned_since: None,
+            adopted_at: None,
             number,
             caller,
             caller_e164,

@@ -56,6 +56,7 @@ stored! {
         warm_transfer: optional message<SavedWarmTransfer> = 470, // Since cluster version 15.
         is_forwarded_to_mobile: bool = 471, // Since cluster version 15.
         may_be_standalone: bool = 931, // Since cluster version 16.
+        adopted_at: optional uint64 = 960 as time, // Since cluster version 16.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.

@@ -24,6 +24,8 @@ pub(crate) struct OpenConversation {
     pub(crate) is_return: bool,
     /// When its wait exceeds the service level threshold, unless that has happened or it does not wait.
     pub(crate) overdue_at: Option<Timestamp>,
+    /// For how long its queue stayed closed after it arrived. The threshold begins after that.
+    pub(crate) closed_ms: u64,
     pub(crate) last_message: u32,
     pub(crate) last_customer_message: u32,
     /// When the customer's oldest unanswered message was stored.

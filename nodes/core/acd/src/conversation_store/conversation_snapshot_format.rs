@@ -41,6 +41,7 @@ message! {
         transferred_by: optional string = 18,
         contact: required message<SavedContact> = 19,
         timer: optional uint64 = 20 as time,
+        closed_ms: uint64 = 21,
     }
 
     SavedConversationItem {
@@ -115,6 +116,7 @@ pub(crate) fn save_conversation(
         item: save_item(&row.item, skills),
         is_return: row.is_return,
         overdue_at: row.overdue_at,
+        closed_ms: row.closed_ms,
         last_message: row.last_message,
         last_customer_message: row.last_customer_message,
         unanswered_since: row.unanswered_since,
@@ -160,6 +162,7 @@ pub(crate) fn restore_conversation(
         item: restore_item(&saved.item, skills)?,
         is_return: saved.is_return,
         overdue_at: saved.overdue_at,
+        closed_ms: saved.closed_ms,
         last_message: saved.last_message,
         last_customer_message: saved.last_customer_message,
         unanswered_since: saved.unanswered_since,

@@ -233,7 +233,8 @@ fn count_visit(
         _ => VisitOutcome::Refused,
     };
     let wait_ms = waited_ms + moved.map_or(0, |visit| visit.wait_ms);
-    Some(figures::count_conversation_visit(cx, (queue, began_at), outcome, wait_ms))
+    let wait = (wait_ms, row.closed_ms);
+    Some(figures::count_conversation_visit(cx, (queue, began_at), outcome, wait))
 }
 
 fn end_handling(cx: &mut Context, key: ConversationKey, agent: AgentKey, ending: Ending) {

@@ -135,6 +135,7 @@ fn open(cx: &mut Context, update: &ConversationUpdate, queue: QueueKey, priority
         item,
         is_return: false,
         overdue_at: None,
+        closed_ms: 0,
         last_message: update.number,
         last_customer_message: update.number,
         unanswered_since: Some(at),

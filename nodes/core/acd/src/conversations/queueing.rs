@@ -11,6 +11,7 @@ use super::transitions::{self, Cause};
 use crate::config_document;
 use crate::context::Context;
 use crate::conversation_store::{RoutingState, keys_of};
+use crate::figures;
 use crate::router_state::{resolve_skills, routing_channel};
 use crate::slab_table::{AgentKey, ConversationKey, QueueKey};
 use crate::tenant_limits::TRANSFER_EXCLUSION_MS;
@@ -102,12 +103,21 @@ fn take_new_position(cx: &mut Context, key: ConversationKey, queue: QueueKey, cr
 pub(super) fn begin_queue_visit(cx: &mut Context, key: ConversationKey) {
     let row = &cx.conversations[key];
     let (queue, is_transfer) = (row.item.queue, row.contact.answered_at.is_some());
+    let policy = &cx.router[queue].policy;
+    let joined_at = row.item.joined_at;
+    let closed = policy.opening_hours.as_ref().filter(|hours| !hours.is_open(joined_at));
+    let opens_at = closed.filter(|_| figures::counts_contact(cx, row.contact.started_at));
+    let opens_at = opens_at.and_then(|hours| hours.next_change(joined_at)).unwrap_or(joined_at);
     // An answer at the threshold itself is still in time.
-    let overdue_at = row.item.joined_at + cx.router[queue].policy.service_level_ms() + 1;
-    let overdue_at = Some(overdue_at).filter(|at| *at > cx.now);
+    let overdue_at = opens_at.saturating_add(policy.service_level_ms() + 1);
 
     contact_history::count_arrival(cx, queue, is_transfer);
-    cx.conversations.update(key, |row| (row.is_return, row.overdue_at) = (false, overdue_at));
+    let now = cx.now;
+    cx.conversations.update(key, |row| {
+        row.is_return = false;
+        row.closed_ms = opens_at - joined_at;
+        row.overdue_at = Some(overdue_at).filter(|at| *at > now);
+    });
 }
 
 /// Makes a conversation routable at the position that it has, and writes the event.

@@ -61,7 +61,8 @@ pub(crate) fn end_visit(cx: &mut Context, key: CallKey, end: VisitEnd) {
     };
 
     let queue = cx.router.queues().find(&open.queue);
-    let mut visit = judge(cx, queue, outcome, open.wait_ms);
+    let gone_ms = if outcome == VisitOutcome::Abandoned { cx.hang_up_delay_ms } else { 0 };
+    let mut visit = judge(cx, queue, outcome, open.wait_ms.saturating_sub(gone_ms));
     // Nobody waited for a callback that the API or a closed queue has taken.
     if outcome == VisitOutcome::Callback && (open.is_closed || call.requested_by().is_some()) {
         visit.set_service_level(ServiceLevelResult::Excluded);
@@ -90,14 +91,16 @@ pub(crate) fn waiting_since(call: &Call, now: Timestamp) -> Option<(Timestamp, T
     Some((open.began_at, now.saturating_sub(open.wait_ms)))
 }
 
-/// Counts a conversation's visit, which began at `began_at`, and returns it.
+/// Counts a conversation's visit, which began at `began_at`, and returns it. The first `closed_ms` of
+/// its wait were before the queue opened, and do not make it late.
 pub(crate) fn count_conversation_visit(
     cx: &mut Context,
     (queue, began_at): (QueueKey, Timestamp),
     outcome: VisitOutcome,
-    wait_ms: u64,
+    (wait_ms, closed_ms): (u64, u64),
 ) -> Visit {
-    let visit = judge(cx, Some(queue), outcome, wait_ms);
+    let open_ms = wait_ms.saturating_sub(closed_ms);
+    let visit = Visit { wait_ms, ..judge(cx, Some(queue), outcome, open_ms) };
     let row = &cx.router[queue];
     cx.figures.count_visit(row.name(), channel_of(row), began_at, |it| it.count(&visit));
     visit

@@ -21,7 +21,8 @@ pub(crate) fn count_call_part(
     let call = &mut cx.calls[key];
     let consult_ms = call.timeline.as_mut().map_or(0, |it| std::mem::take(&mut it.briefing_ms));
     // A call that is lost with its gateway has been silent since then.
-    let until_ms = call.orphaned_since.map_or(part.until_ms, |since| since.min(part.until_ms));
+    let ended_at = part.until_ms.saturating_sub(cx.hang_up_delay_ms);
+    let until_ms = call.orphaned_since.map_or(ended_at, |since| since.min(ended_at));
     let connected_ms = until_ms.saturating_sub(part.from_ms);
     let hold_ms = part.hold_ms.min(connected_ms);
     let times = Work { talk_ms: connected_ms - hold_ms, hold_ms, ..Work::default() };

@@ -23,9 +23,34 @@ use crate::{
     queues, waiting_calls,
 };
 
+/// After one gateway has returned from a partition, the others get this long to find the leader.
+const RECONNECT_MS: u64 = 3_000;
+/// The leases of gateways that were cut off together expire within this time.
+const LEASE_SPREAD_MS: u64 = 1_000;
+
 /// Distributes the calls of a lost or restarted gateway among the connected gateways. If none
 /// is connected, the calls are marked as orphaned and wait for one.
 pub(super) fn fail_over_calls(cx: &mut Context<Parts>, from: GatewayKey, previous_sip: &Name) {
+    take_calls_off(cx, from, |cx, key| match cx.gateways.least_loaded(&cx.calls) {
+        Some(to) => fail_over_call(cx, key, to, previous_sip),
+        None => mark_orphaned(cx, key, from),
+    });
+}
+
+/// Leaves a lost gateway's calls with it for now, because the gateways that are still up have been cut off
+/// too. They would learn of the failover only when this one is probably back.
+pub(super) fn orphan_calls(cx: &mut Context<Parts>, from: GatewayKey) {
+    take_calls_off(cx, from, |cx, key| mark_orphaned(cx, key, from));
+    if cx.gateways.least_loaded(&cx.calls).is_some() {
+        schedule_adoption(cx, from, cx.now + LEASE_SPREAD_MS);
+    }
+}
+
+fn take_calls_off(
+    cx: &mut Context<Parts>,
+    from: GatewayKey,
+    place: impl Fn(&mut Context<Parts>, CallKey),
+) {
     // Take the calls off the gateway first. If it has restarted, they would otherwise count as
     // its load when the least loaded gateway is chosen.
     for key in cx.calls.begin_failover(from) {
@@ -39,28 +64,49 @@ pub(super) fn fail_over_calls(cx: &mut Context<Parts>, from: GatewayKey, previou
             continue;
         }
         call_recording::pause_recording_if_in_doubt(cx, key);
-        match cx.gateways.least_loaded(&cx.calls) {
-            Some(to) => fail_over_call(cx, key, to, previous_sip),
-            None => mark_orphaned(cx, key, from),
-        }
+        place(cx, key);
     }
 }
 
 /// Assigns the calls that have no gateway, after a gateway has connected. A gateway that
 /// reconnects without having restarted keeps its own calls.
 pub(super) fn adopt_orphaned_calls(cx: &mut Context<Parts>, gateway: GatewayKey) {
+    resume_own_calls(cx, gateway);
+    for from in cx.gateways.keys() {
+        if !cx.gateways[from].up && cx.gateways.least_loaded(&cx.calls).is_some() {
+            let sip: Name = cx.gateways[from].sip.as_str().into();
+            fail_over_calls(cx, from, &sip);
+        }
+    }
+}
+
+/// Resumes the calls of a gateway that was only cut off, and gives the others time to return too. Only
+/// they know which of their callers have hung up meanwhile.
+pub(super) fn await_other_gateways(cx: &mut Context<Parts>, gateway: GatewayKey) {
+    resume_own_calls(cx, gateway);
+    for from in cx.gateways.keys() {
+        if !cx.gateways[from].up {
+            schedule_adoption(cx, from, cx.now + RECONNECT_MS);
+        }
+    }
+}
+
+fn schedule_adoption(cx: &mut Context<Parts>, from: GatewayKey, at: Timestamp) {
+    for key in cx.calls.calls_on(from).clone() {
+        if cx.calls[key].orphaned_since.is_some() {
+            cx.calls[key].adopted_at.get_or_insert(at);
+            call_timers::set_call_timer(cx, key);
+        }
+    }
+}
+
+fn resume_own_calls(cx: &mut Context<Parts>, gateway: GatewayKey) {
     if cx.calls.calls_on(gateway).iter().any(|key| cx.calls[*key].orphaned_since.is_some()) {
         for key in cx.calls.calls_on(gateway).clone() {
             clear_orphaned(cx, key);
             for number in cx.calls.leg_numbers(key) {
                 cx.calls.resend_order(key, number);
             }
-        }
-    }
-    for from in cx.gateways.keys() {
-        if !cx.gateways[from].up && cx.gateways.least_loaded(&cx.calls).is_some() {
-            let sip: Name = cx.gateways[from].sip.as_str().into();
-            fail_over_calls(cx, from, &sip);
         }
     }
 }
@@ -102,6 +148,7 @@ fn clear_orphaned(cx: &mut Context, key: CallKey) {
         cx.router.dequeue(key);
     }
     cx.calls[key].orphaned_since = None;
+    cx.calls[key].adopted_at = None;
     let outage_ms = cx.now - since;
     call_timers::extend_call_deadlines(cx, key, outage_ms);
     if is_waiting {
@@ -110,8 +157,17 @@ fn clear_orphaned(cx: &mut Context, key: CallKey) {
     call_timers::set_call_timer(cx, key);
 }
 
-/// Fails an orphaned call for which no gateway has connected in time.
+/// Fails an orphaned call over if its gateway has not returned with the others, and fails it if none has
+/// connected in time.
 pub(crate) fn expire_orphaned_call(cx: &mut Context<Parts>, key: CallKey) {
+    if cx.calls[key].adopted_at.take().is_some() {
+        if cx.gateways.least_loaded(&cx.calls).is_none() {
+            return call_timers::set_call_timer(cx, key);
+        }
+        let from = cx.calls[key].gateway();
+        let sip: Name = cx.gateways[from].sip.as_str().into();
+        return fail_over_calls(cx, from, &sip);
+    }
     if cx.calls[key].awaits_callback() {
         // The caller is now waiting for a callback, which needs no gateway until it is dialled.
         // Keep the call and drop only its legs.

@@ -94,7 +94,9 @@ pub(super) fn check_calls(cx: &Context) -> Result<(), String> {
         check_legs(cx, key, call).map_err(|what| format!("call {id}: {what}"))?;
     }
 
-    let orphaned = cx.calls.iter().any(|(_, call)| call.orphaned_since.is_some());
+    let mut calls = cx.calls.iter();
+    let orphaned =
+        calls.any(|(_, call)| call.orphaned_since.is_some() && call.adopted_at.is_none());
     ensure!(
         !orphaned || cx.gateways.least_loaded(&cx.calls).is_none(),
         "a call is orphaned although a gateway could take it over"

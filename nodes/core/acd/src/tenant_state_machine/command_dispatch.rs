@@ -34,18 +34,14 @@ impl Tenant {
                 config_changes::configure(cx, request.version, documents.collect())
             }
             Kind::ChangeDocuments(request) => config_changes::change_documents(cx, request),
-            Kind::ImportStatistics(request) => {
-                cx.statistics.count_import(request.backup_ms, request.chunk)
-            }
+            Kind::ImportStatistics(request) => crate::statistics::import(cx, &request),
             Kind::ForgetCaller(request) => Ok(caller_erasure::forget_caller(cx, &request)),
 
             // Gateways.
             Kind::AttachGateway(request) => {
                 gateways::attach_gateway(cx, &request.gateway, request.incarnation, request.sip)
             }
-            Kind::LoseGateway(request) => {
-                gateways::lose_gateway(cx, &request.gateway, request.incarnation)
-            }
+            Kind::LoseGateway(request) => gateways::lose_gateway(cx, &request),
             Kind::DrainGateway(request) => gateways::drain_gateway(cx, &request),
             Kind::ReturnCall(request) => gateways::return_call(cx, &request),
             Kind::ReportGatewayOverload(report) => gateways::report_gateway_overload(cx, &report),

@@ -171,6 +171,7 @@ impl GoldenScriptRunner {
                 let incarnation =
                     setting("life").parse().unwrap_or_else(|_| self.incarnations[*gateway]);
                 self.send(Kind::LoseGateway(LoseGateway {
+                    are_all_cut_off: settings.contains_key("all"),
                     gateway: (*gateway).to_owned(),
                     incarnation,
                 }));
@@ -234,6 +235,7 @@ impl GoldenScriptRunner {
                 let report = LegReport {
                     trunk: setting("trunk").to_string(),
                     drop_cause: drop_cause.copied().unwrap_or_default().into(),
+                    delay_ms: setting("delay").parse().unwrap_or(0),
                     ..LegReport::default()
                 };
                 self.send(Kind::EndLeg(EndLeg {

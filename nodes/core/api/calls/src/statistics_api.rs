@@ -4,11 +4,13 @@
 use std::time::Duration;
 
 use api_types::call_statistics::INTERVAL_MS;
+use cluster_version::Feature;
 use history::{
     STATS_ROWS_MAX, StatsAggregationError, merge_intervals, merge_names, pack_chunk,
     validate_stats_request,
 };
 use node::{
+    directory::Directory,
     grpc_metadata::{STATS_SHARD_HEADER, not_leader_status},
     local_queries::StatsQueryError,
     monotonic_clock::{DAY_MS, now_us},
@@ -18,8 +20,8 @@ use node_api::{
     feature_gates::require_channels, request_times::RequestTimes, tenant_scope::TenantScope,
 };
 use proto::v1::{
-    AddStatisticsRequest, ImportStatistics, IntervalRecord, Record, StatsReply, StatsRequest,
-    TenantRow, command, record,
+    AddStatisticsRequest, ImportStatistics, ImportedVisits, IntervalRecord, Record, StatsReply,
+    StatsRequest, TenantRow, command, record,
 };
 use tonic::{Request, Response, Status};
 
@@ -91,8 +93,15 @@ impl AdminService {
             kind: Some(record::Kind::Interval(row)),
             ..Record::default()
         };
+        let queries = self.querier.shards.queries();
+        let version = queries.read_local_directory(Directory::cluster_version).await.unwrap_or(0);
+        let recent = match Feature::VisitsAndWork.is_enabled(version) {
+            true => recent_visits(&intervals, now_ms),
+            false => Vec::new(),
+        };
         let records = pack_chunk(&intervals.into_iter().map(to_record).collect::<Vec<_>>());
-        let import = ImportStatistics { backup_ms: import_id, chunk, records, until_ms: now_ms };
+        let import =
+            ImportStatistics { backup_ms: import_id, chunk, records, until_ms: now_ms, recent };
         let scope = TenantScope::for_tenant(tenant);
         if let Some(row) = self.querier.tenants(&scope).await?.pop() {
             self.querier.submit(row.number, command::Kind::ImportStatistics(import)).await?;
@@ -165,4 +174,15 @@ impl AdminService {
 
 fn validate(request: StatsRequest) -> Result<StatsRequest, Status> {
     validate_stats_request(request, now_us() / 1_000).map_err(Status::invalid_argument)
+}
+
+/// Returns the queues' visits of the last 24 hours.
+fn recent_visits(rows: &[IntervalRecord], now_ms: u64) -> Vec<ImportedVisits> {
+    let rows = rows.iter().filter(|row| row.subject == "queue" && row.until_ms + DAY_MS > now_ms);
+    let visits = rows.map(|row| ImportedVisits {
+        queue: row.name.clone(),
+        from_ms: row.from_ms,
+        visits: row.counts.as_ref().map(|counts| counts.visits()),
+    });
+    visits.collect()
 }

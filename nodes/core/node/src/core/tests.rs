@@ -426,6 +426,7 @@ fn internal_commands_from_clients_are_rejected() {
         command::Kind::TakeLead(StartLeadership {}),
         command::Kind::AdvanceClock(AdvanceClock {}),
         command::Kind::LoseGateway(LoseGateway {
+            are_all_cut_off: false,
             gateway: GATEWAY.into(),
             incarnation: INCARNATION,
         }),

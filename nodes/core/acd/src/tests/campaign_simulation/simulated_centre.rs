@@ -202,7 +202,11 @@ impl SimulatedCentre {
         match self.rng.u32(..60) {
             0 => {
                 let (gateway, incarnation) = (gateway.to_owned(), 1);
-                self.apply(Command::LoseGateway(LoseGateway { gateway, incarnation }));
+                self.apply(Command::LoseGateway(LoseGateway {
+                    gateway,
+                    incarnation,
+                    are_all_cut_off: false,
+                }));
             }
             1..=8 => self.attach(gateway),
             9 => {

@@ -83,7 +83,8 @@ impl RandomScenario {
             30..36 => {
                 let gateway = format!("g{}", self.rng.u8(1..5));
                 let incarnation = self.incarnation(&gateway);
-                Kind::LoseGateway(LoseGateway { gateway, incarnation })
+                let are_all_cut_off = self.has_call_data() && self.rng.get_seed().is_multiple_of(2);
+                Kind::LoseGateway(LoseGateway { gateway, incarnation, are_all_cut_off })
             }
             36..220 => self.offer(),
             220..390 => Kind::AnswerLeg(AnswerLeg {

@@ -123,6 +123,7 @@ impl BackupService {
                 chunk,
                 records,
                 until_ms,
+                recent: Vec::new(),
             });
             let imported = self.audio_store.shards.submit(tenant, import, REQUEST_TIMEOUT).await?;
             imported.map_err(|rejection| rejection_status(&rejection))?;

@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use cluster_version::Feature;
 use proto::v1::{
     AttachGateway, InSync, KeepAlive, LoseGateway, NotLeader, Order, WatchRequest,
     watch_reply::Kind,
@@ -164,6 +165,8 @@ impl GatewayWatchStreams {
             return lost;
         }
         let attached = attached_gateways(tenant);
+        let are_all_cut_off = self.watchers.is_empty()
+            && Feature::GatewayPartitions.is_enabled(tenant.cluster_version());
         for gateway_key in due {
             let same = |watcher: &&GatewayWatchStream| {
                 watcher.gateway == gateway_key.0 && watcher.incarnation == gateway_key.1
@@ -180,7 +183,7 @@ impl GatewayWatchStreams {
             // is still pending, it has reconnected in time.
             if watcher.is_none() {
                 let (gateway, incarnation) = gateway_key;
-                lost.push(LoseGateway { gateway, incarnation });
+                lost.push(LoseGateway { gateway, incarnation, are_all_cut_off });
             }
         }
         lost
