@@ -45,15 +45,16 @@ async fn fill(database: &Database, now_ms: u64) -> anyhow::Result<Vec<IntervalRe
     if has_contacts || !database.store(&task).await?.is_empty() {
         return Ok(Vec::new());
     }
+    // The worker would migrate in the background, too late for the visits and the staffing plan.
+    database.set_cluster_version(u32::MAX);
+    database.finish_migration().await?;
+
     // Statistics can be imported only for intervals that have ended.
     let until_ms = now_ms - now_ms % INTERVAL_MS;
     // One transaction ensures that an interrupted start leaves no partial history.
     (task.cursor, task.records) = (now_ms.to_string(), call_generator::generate(until_ms));
     database.store(&task).await?;
     evaluations::add(database, &task.records, now_ms).await?;
-    // The worker would migrate in the background, too late for the demo's staffing plan.
-    database.set_cluster_version(u32::MAX);
-    database.finish_migration().await?;
 
     let mut statistics = interval_statistics::count(&task.records);
     statistics.retain(|row| row.until_ms <= until_ms);
@@ -139,6 +140,8 @@ mod tests {
         for rows in [
             "contacts WHERE direction = 'outbound' AND team <> ''",
             "contacts WHERE transfers > 0",
+            "visits WHERE outcome = 'abandoned'",
+            "agent_work WHERE kind = 'outbound' AND wrap_up_ms > 0",
             "contacts WHERE disposition = 'Complaint'",
             "contacts WHERE caller = '+441632960000'",
             "stored_surveys",

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use fastrand::Rng;
-use proto::v1::{AgentRecord, Record, record::Kind};
+use proto::v1::{AgentRecord, Record, Work, record::Kind};
 
 use super::{DAY_MS, HOUR_MS, MINUTE_MS};
 
@@ -121,11 +121,13 @@ impl Shift {
         (self.state, self.since_ms) = (state, at_ms);
     }
 
-    /// Makes the agent ready again. The wrap-up belongs to the handle time of `queue`.
-    pub(super) fn end_wrap_up(&mut self, at_ms: u64, queue: &str) {
+    /// Makes the agent ready again. The wrap-up completes `work`.
+    pub(super) fn end_wrap_up(&mut self, at_ms: u64, work: Work) {
         self.change(at_ms, "ready", "", 0);
         if let Some(Record { kind: Some(Kind::Agent(change)), .. }) = self.records.last_mut() {
-            queue.clone_into(&mut change.wrap_up_queue);
+            change.wrap_up_queue.clone_from(&work.queue);
+            let wrap_up = Work { talk_ms: 0, hold_ms: 0, wrap_up_ms: change.spent_ms, ..work };
+            change.wrap_up = Some(wrap_up.into());
         }
     }
 

@@ -3,7 +3,8 @@
 use fastrand::Rng;
 use proto::v1::{
     CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, CallVariable, DispositionRecord,
-    Record, SegmentKind, SurveyAnswer, record::Kind,
+    Record, SegmentKind, ServiceLevelResult, SurveyAnswer, Visit, VisitOutcome, Work, WorkKind,
+    record::Kind,
 };
 
 use super::{MINUTE_MS, SECOND_MS, agent_shifts::Shift};
@@ -62,6 +63,7 @@ impl GeneratedCall {
         call.add_segment(SegmentKind::Talk, from_ms, agent, "completed").target = number.into();
         let part = CallPart { agent: number.into(), from_ms, until_ms, ..CallPart::default() };
         call.0.parts.push(part);
+        call.add_work(shift, WorkKind::Outbound, until_ms - from_ms, 0);
         call
     }
 
@@ -76,6 +78,7 @@ impl GeneratedCall {
         let wait = self.add_segment(SegmentKind::Queue, queued_ms, "", "abandoned");
         wait.wait_ms = at_ms - queued_ms;
         wait.short_abandon = wait.wait_ms <= SHORT_ABANDON_MS;
+        wait.visit = Some(visit_of(wait, VisitOutcome::Abandoned));
         self.into_record(CallOutcome::Abandoned, "caller")
     }
 
@@ -87,6 +90,7 @@ impl GeneratedCall {
         let wait = self.add_segment(SegmentKind::Queue, queued_ms, shift.agent.name, "answered");
         wait.wait_ms = answered_ms - queued_ms;
         wait.within_threshold = wait.wait_ms <= SERVICE_LEVEL_MS;
+        wait.visit = Some(visit_of(wait, VisitOutcome::Answered));
         self.talk(rng, shift, offered_ms);
     }
 
@@ -171,13 +175,28 @@ impl GeneratedCall {
             hold_ms,
             ring_ms: from_ms - offered_ms,
         });
+        self.add_work(shift, WorkKind::Customer, talk_ms, hold_ms);
+    }
+
+    /// Adds a piece of work that ends now.
+    fn add_work(&mut self, shift: &Shift, kind: WorkKind, talk_ms: u64, hold_ms: u64) {
+        self.0.work.push(Work {
+            kind: kind.into(),
+            agent: shift.agent.name.into(),
+            team: shift.agent.team.into(),
+            queue: self.0.queue.clone(),
+            until_ms: self.now_ms(),
+            talk_ms,
+            hold_ms,
+            ..Work::default()
+        });
     }
 
     /// Adds the agent's wrap-up, and returns its end.
     fn wrap_up(&self, rng: &mut Rng, shift: &mut Shift) -> u64 {
         let until_ms = self.now_ms() + rng.u64(10 * SECOND_MS..MINUTE_MS);
         shift.change(self.now_ms(), "wrap-up", "", self.0.call);
-        shift.end_wrap_up(until_ms, &self.0.queue);
+        shift.end_wrap_up(until_ms, self.0.work.last().cloned().unwrap_or_default());
         until_ms
     }
 
@@ -205,6 +224,22 @@ impl GeneratedCall {
     fn into_record(self, outcome: CallOutcome, ended_by: &str) -> Record {
         let call = CallRecord { outcome: outcome.into(), ended_by: ended_by.into(), ..self.0 };
         Record { at_ms: call.ended_ms, kind: Some(Kind::Call(call)), ..Record::default() }
+    }
+}
+
+/// Judges a wait by the default rules of the service level.
+fn visit_of(wait: &CallSegment, outcome: VisitOutcome) -> Visit {
+    let service_level = match (wait.within_threshold, wait.short_abandon) {
+        (true, _) => ServiceLevelResult::Met,
+        (false, true) => ServiceLevelResult::Excluded,
+        (false, false) => ServiceLevelResult::Missed,
+    };
+    Visit {
+        outcome: outcome.into(),
+        wait_ms: wait.wait_ms,
+        service_level: service_level.into(),
+        short_abandon: wait.short_abandon,
+        callback_wait_ms: None,
     }
 }
 

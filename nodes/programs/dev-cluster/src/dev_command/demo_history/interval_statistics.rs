@@ -9,7 +9,7 @@ use proto::{
     call_statistics::{AGENT_STATES, INTERVAL_MS},
     v1::{
         AddStatisticsRequest, AgentRecord, CallRecord, CallSegment, Counts, IntervalRecord, Record,
-        SegmentKind, admin_client::AdminClient, record::Kind,
+        SegmentKind, Work, WorkCounts, admin_client::AdminClient, record::Kind,
     },
 };
 use tonic::transport::Endpoint;
@@ -70,7 +70,19 @@ pub(in crate::dev_command) async fn import(
 
 impl Intervals {
     fn at(&mut self, at_ms: u64, subject: &'static str, name: &str) -> &mut Counts {
-        self.0.entry((at_ms - at_ms % INTERVAL_MS, subject, name.to_owned())).or_default()
+        let key = (at_ms - at_ms % INTERVAL_MS, subject, name.to_owned());
+        self.0.entry(key).or_insert_with(|| Counts {
+            visits: Some(Box::default()),
+            work: Some(Box::default()),
+            ..Counts::default()
+        })
+    }
+
+    fn count_work(&mut self, work: &Work, count: fn(&mut WorkCounts, &Work)) {
+        let subjects = [("queue", &work.queue), ("agent", &work.agent)];
+        for (subject, name) in subjects.into_iter().filter(|(_, name)| !name.is_empty()) {
+            count(self.at(work.until_ms, subject, name).work.get_or_insert_default(), work);
+        }
     }
 
     fn count_inbound(&mut self, call: &CallRecord) {
@@ -79,7 +91,12 @@ impl Intervals {
             self.at(visit.from_ms, "queue", &visit.queue).offered += 1;
             count_end_of_wait(self.at(visit.until_ms, "queue", &visit.queue), visit);
             count_end_of_wait(self.at(visit.until_ms, "number", &call.number), visit);
+            for (subject, name) in [("queue", &visit.queue), ("number", &call.number)] {
+                let counts = self.at(visit.from_ms, subject, name).visits.get_or_insert_default();
+                counts.count(&visit.visit.unwrap_or_default());
+            }
         }
+        call.work.iter().for_each(|work| self.count_work(work, WorkCounts::count));
 
         for part in &call.parts {
             self.at(part.from_ms - part.ring_ms, "agent", &part.agent).offered += 1;
@@ -107,10 +124,12 @@ impl Intervals {
     fn count_outbound(&mut self, call: &CallRecord) {
         self.at(call.offered_ms, "agent", &call.made_by).calls_made += 1;
         self.at(call.ended_ms, "agent", &call.made_by).made_ms += call.ended_ms - call.answered_ms;
+        call.work.iter().for_each(|work| self.count_work(work, WorkCounts::count));
     }
 
     /// Counts the state that an agent left at `at_ms`.
     fn count_state(&mut self, at_ms: u64, change: &AgentRecord) {
+        change.wrap_up.iter().for_each(|work| self.count_work(work, WorkCounts::count_time));
         if !change.wrap_up_queue.is_empty() {
             self.at(at_ms, "queue", &change.wrap_up_queue).wrap_up_ms += change.spent_ms;
         }
