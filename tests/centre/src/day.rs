@@ -17,6 +17,7 @@ use crate::{
     options::Options,
     people::{self, Agent, Stage},
     plan::{EARLY_MS, Errand, Plan},
+    planner,
     sandbox::SCRATCH,
 };
 
@@ -31,6 +32,9 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
         installation.cluster.cordctl("token create day --role admin --rate-limit 100000")?;
     let token = token["token"].as_str().context("cordctl printed no token")?;
     let stage = &Stage::new(&installation, &services, ledger, (token, options.has_old_system()))?;
+    if options.former.is_none() {
+        planner::plan(&installation)?;
+    }
     let monitor = Monitor::new(&installation.site);
 
     thread::scope(|scope| {
@@ -57,6 +61,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
     if options.former.is_none() {
         audit::review_units(&installation, options, &stage.api, ledger);
         ledger.write_failure(OPERATOR, figures::copy(&installation, &stage.api, ledger));
+        planner::review(&installation, ledger);
     }
     audit::copy_quality_reports(&stage.api, ledger)
 }

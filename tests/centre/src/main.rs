@@ -11,6 +11,7 @@ mod monitor;
 mod options;
 mod people;
 mod plan;
+mod planner;
 mod sandbox;
 mod verdicts;
 

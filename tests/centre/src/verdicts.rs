@@ -42,7 +42,7 @@ const RULES: [(&str, Rule); 27] = [
     ("conversations are recorded", history::conversations_are_recorded),
     ("the report finds the bad networks", quality::bad_networks_are_found),
     ("dropped calls have their cause", quality::dropped_calls_have_their_cause),
-    ("the audit log, secrets and units pass a review", operations::security_review_passes),
+    ("the audit log, secrets, units and plans pass a review", operations::security_review_passes),
     ("a hung disk stops routing for at most 5 s", operations::routing_survives_a_hung_disk),
     ("refused callers raise an alert in 2 minutes", operations::refusals_raise_an_alert),
     ("a healthy cluster pages nobody", operations::alerts_have_a_cause),

@@ -6,11 +6,16 @@
 use std::{
     fmt::Write as _,
     sync::{Arc, atomic::Ordering::Relaxed},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use anyhow::{Context as _, ensure};
 use futures::future::try_join_all;
+use history_db::Database;
+use proto::v1::{
+    CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, Record, RecordingRecord,
+    SegmentKind, StoreHistoryTask, record::Kind,
+};
 use serde_json::{Map, Value, json};
 use tests::benchmark_statistics::{median, ratio, round};
 
@@ -23,15 +28,23 @@ use crate::{
     desk_client::{Credentials, DeskClient, with_retries},
     load_test_cluster::{CallAnswerTiming, LoadTestCluster},
     measurements::poll_until,
+    postgres_server::PostgresServer,
     role_usage::RoleMeter,
 };
 
 const UNITS: usize = 50;
 const TEAMS_PER_UNIT: usize = 4;
 const AGENTS_PER_TEAM: usize = 50;
-const PAIRS: usize = 5;
+const PAIRS: usize = 15;
+/// Each tenant has this many recorded calls from the last week.
+const CALLS: u64 = 50_000;
 /// Each list's method, and how often each supervisor requests it in one measurement.
-const LISTS: [(&str, usize); 2] = [("Admin/ListAgents", 1), ("Admin/ListQueues", 12)];
+const LISTS: [(&str, usize); 4] = [
+    ("Admin/ListAgents", 1),
+    ("Admin/ListQueues", 12),
+    ("History/SearchContacts", 2),
+    ("Recordings/ListRecordings", 2),
+];
 /// In one measurement of live views, an agent of each unit changes state this many times.
 const STATE_CHANGES: usize = 16;
 const STATE_CHANGE_INTERVAL: Duration = Duration::from_millis(250);
@@ -49,10 +62,16 @@ struct Centre {
 
 pub(crate) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let (cluster, _) = LoadTestCluster::start(options, CallAnswerTiming::OnAgent, 0)?;
+    let postgres = PostgresServer::start()?;
+    runtime.block_on(Box::pin(store_calls(postgres.url())))?;
+    let url = Some(postgres.url());
+    let (cluster, _) =
+        LoadTestCluster::with_database(options, CallAnswerTiming::OnAgent, 0, 1, url)?;
     let start = |tenant, has_units| {
         cluster.apply_documents(&config_yaml(tenant, has_units)?)?;
-        runtime.block_on(Centre::log_in(&cluster, tenant))
+        let mut centre = runtime.block_on(Centre::log_in(&cluster, tenant))?;
+        centre.meter.add_tree("postgres", postgres.pid);
+        anyhow::Ok(centre)
     };
     let centres = [start("plain", false)?, start("units", true)?];
     runtime.block_on(measure(&centres))
@@ -62,6 +81,9 @@ async fn measure(centres: &[Centre; 2]) -> anyhow::Result<Value> {
     let mut report = Map::new();
     for (kind, name) in SUPERVISORS.into_iter().enumerate() {
         for (method, times) in LISTS {
+            let [plain, units] = [0, 1].map(|index| centres[index].rows(kind, method));
+            let (plain, units) = (plain.await?, units.await?);
+            ensure!(plain > 0 && units > 0, "{method} lists {plain} and {units} rows");
             let list = async |centre: &Centre| centre.list(kind, method, times).await;
             report.insert(format!("{name}_supervisor {method}"), compare(centres, list).await?);
         }
@@ -108,6 +130,13 @@ impl Centre {
         }
         let crowd = Arc::new(Crowd { desks: vec![desk.clone()].into(), ..Crowd::default() });
         Ok(Self { desk, meter: RoleMeter::of_cluster(cluster), crowd, sessions, tenant })
+    }
+
+    /// Returns the length of the longest list in a response.
+    async fn rows(&self, kind: usize, method: &str) -> anyhow::Result<usize> {
+        let response = self.desk.rpc(&self.sessions[kind][0], method, &json!({})).await?;
+        let fields = response.as_object().into_iter().flat_map(Map::values);
+        Ok(fields.filter_map(Value::as_array).map(Vec::len).max().unwrap_or(0))
     }
 
     async fn list(&self, kind: usize, method: &str, times: usize) -> anyhow::Result<()> {
@@ -171,4 +200,91 @@ fn config_yaml(tenant: &str, has_units: bool) -> anyhow::Result<String> {
         }
     }
     Ok(text)
+}
+
+/// Fills the database with the same calls for both tenants.
+async fn store_calls(url: &str) -> anyhow::Result<()> {
+    const BATCH: u64 = 2_000;
+    const WEEK_MS: u64 = 7 * 24 * 3_600_000;
+
+    let database = Database::open(&url.parse()?)?;
+    let mut task = StoreHistoryTask { cluster: "units-benchmark".into(), ..Default::default() };
+    database.store(&task).await?;
+    database.set_cluster_version(u32::MAX);
+    database.finish_migration().await?;
+
+    let first_ms = u64::try_from(SystemTime::UNIX_EPOCH.elapsed()?.as_millis())? - WEEK_MS;
+    for first in (0..2 * CALLS).step_by(BATCH as usize) {
+        let call = |id: u64| {
+            let at_ms = first_ms + id / 2 * (WEEK_MS - 600_000) / CALLS;
+            recorded_call(["plain", "units"][id as usize % 2], id + 1, at_ms)
+        };
+        task.records = (first..first + BATCH).flat_map(call).collect();
+        task.previous_cursor = std::mem::replace(&mut task.cursor, first.to_string());
+        database.store(&task).await?;
+    }
+
+    // There is no audio that a worker could encode.
+    let finish =
+        ["UPDATE stored_recordings SET state = 'ready'", "DELETE FROM recording_jobs", "ANALYZE"];
+    for statement in finish {
+        database.query(statement, &[]).await?;
+    }
+    Ok(())
+}
+
+/// Returns the records of a call. The teams take turns.
+fn recorded_call(tenant: &str, call: u64, from_ms: u64) -> [Record; 2] {
+    let turn = (call as usize - 1) / 2;
+    let team = format!("{}-{}", turn % UNITS, turn / UNITS % TEAMS_PER_UNIT);
+    let agent = format!("{tenant}{team}-{}", turn / (UNITS * TEAMS_PER_UNIT) % AGENTS_PER_TEAM);
+    let (queue, team) = (format!("q{team}"), format!("t{team}"));
+    let until_ms = from_ms + 180_000;
+
+    let recording = RecordingRecord {
+        recording: call,
+        call,
+        call_started_at_ms: from_ms,
+        started_at_ms: from_ms,
+        ended_at_ms: until_ms,
+        direction: "inbound".into(),
+        queues: vec![queue.clone()],
+        agents: vec![agent.clone()],
+        ..Default::default()
+    };
+    let segment = |kind: SegmentKind, until_ms, result: &str| CallSegment {
+        kind: kind.into(),
+        from_ms,
+        until_ms,
+        queue: queue.clone(),
+        agent: agent.clone(),
+        result: result.into(),
+        ..Default::default()
+    };
+    let segments = vec![
+        segment(SegmentKind::Queue, from_ms, "answered"),
+        segment(SegmentKind::Talk, until_ms, "completed"),
+    ];
+    let part = CallPart { agent, team, queue, from_ms, until_ms, ..Default::default() };
+    let contact = CallRecord {
+        call,
+        direction: CallDirection::Inbound.into(),
+        outcome: CallOutcome::Completed.into(),
+        caller: format!("+44113496{:04}", turn % 1_000),
+        offered_ms: from_ms,
+        answered_ms: from_ms,
+        ended_ms: until_ms,
+        queue: part.queue.clone(),
+        agent: part.agent.clone(),
+        team: part.team.clone(),
+        segments,
+        parts: vec![part],
+        ..Default::default()
+    };
+    [Kind::Call(contact), Kind::Recording(recording)].map(|kind| Record {
+        at_ms: until_ms,
+        tenant: tenant.into(),
+        kind: Some(kind),
+        ..Default::default()
+    })
 }
