@@ -12,6 +12,7 @@ mod dtmf_rules;
 mod email_backlog;
 mod figure_checker;
 mod golden_scripts;
+mod imported_statistics;
 mod limits_and_bad_input;
 mod live_update_checker;
 mod occupancy;
