@@ -185,10 +185,11 @@ fn message_config() -> prost_build::Config {
         .boxed(".cordboard.v1.AlertRecord.emergency_call")
         .boxed(".cordboard.v1.AlertMeasurement.emergency_call")
         .boxed(".cordboard.v1.ActiveAlert.emergency_call")
-        // Only provisioned users have a SCIM record.
         .boxed(".cordboard.v1.Counts.visits")
         .boxed(".cordboard.v1.Counts.work")
         .boxed(".cordboard.v1.AgentRecord.wrap_up")
+        // Only some users have ended credentials or a SCIM record.
+        .boxed(".cordboard.v1.Agent.ended_credentials")
         .boxed(".cordboard.v1.Agent.scim")
         .boxed(".cordboard.v1.Group.scim")
         // Box the messages of history queries, which are much larger than other tasks and results.

@@ -27,10 +27,12 @@ pub fn parse_user(user: &str) -> Option<(&str, u64)> {
     Some((agent, until.parse().ok().filter(|_| is_plain)?))
 }
 
-/// Derives the SIP password for a browser phone's user name from the cluster-wide secret.
+/// Derives the SIP password for a browser phone's user name from the cluster-wide secret. `ended_at_ms`
+/// is when the agent's credentials last ended, or 0 if they never have.
 #[must_use]
-pub fn password(secret: &[u8], user: &str) -> String {
-    let mac = hmac(&derive_key(secret, "phone"), user.as_bytes());
+pub fn password(secret: &[u8], user: &str, ended_at_ms: u64) -> String {
+    let purpose = if ended_at_ms == 0 { "phone".into() } else { format!("phone {ended_at_ms}") };
+    let mac = hmac(&derive_key(secret, &purpose), user.as_bytes());
     mac.iter().map(|octet| format!("{octet:02x}")).collect()
 }
 
@@ -69,12 +71,13 @@ mod tests {
     }
 
     #[test]
-    fn password_depends_only_on_secret_and_user() {
+    fn password_depends_on_secret_user_and_end_of_credentials() {
         // The expected password was computed independently with openssl, in two steps: `key =
         // HMAC-SHA256(secret, "phone")`, then `HMAC-SHA256(key, user name)`.
         let expected = "8b724a3e044eb8a2ec963f72e57fa6e6ca3fae3fca3852c491d5cc82a0f41f77";
-        assert_eq!(password(&[7; 32], "anna~1766620800"), expected);
-        assert_ne!(password(&[7; 32], "anna~1766620801"), expected);
-        assert_ne!(password(&[8; 32], "anna~1766620800"), expected);
+        assert_eq!(password(&[7; 32], "anna~1766620800", 0), expected);
+        assert_ne!(password(&[7; 32], "anna~1766620801", 0), expected);
+        assert_ne!(password(&[8; 32], "anna~1766620800", 0), expected);
+        assert_ne!(password(&[7; 32], "anna~1766620800", 1), expected);
     }
 }

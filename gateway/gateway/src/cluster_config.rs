@@ -33,6 +33,8 @@ pub(crate) struct ClusterConfigView {
     passwordless_agents: HashMap<String, u32>,
     /// The name of the site of each agent who has their own.
     agent_sites: HashMap<String, String>,
+    /// When the credentials of an agent last ended, if they have.
+    credentials_ended_at_ms: HashMap<String, u64>,
     /// The prompts of all tenants.
     pub(crate) prompts: PromptCatalog,
     settings: Arc<ClusterSettings>,
@@ -131,6 +133,7 @@ impl ClusterConfigView {
             credentials: HashMap::default(),
             passwordless_agents: HashMap::default(),
             agent_sites: HashMap::default(),
+            credentials_ended_at_ms: HashMap::default(),
             prompts: PromptCatalog::default(),
             settings: Arc::new(ClusterSettings::new(secret, v1::DirectoryView::default())),
         }
@@ -145,11 +148,16 @@ impl ClusterConfigView {
             self.credentials.remove(agent);
             self.passwordless_agents.remove(agent);
             self.agent_sites.remove(agent);
+            self.credentials_ended_at_ms.remove(agent);
         }
         for agent in update.credentials.iter().chain(&update.passwordless_agents) {
             match agent.site.is_empty() {
                 true => self.agent_sites.remove(&agent.agent),
                 false => self.agent_sites.insert(agent.agent.clone(), agent.site.clone()),
+            };
+            match agent.ended_at_ms {
+                0 => self.credentials_ended_at_ms.remove(&agent.agent),
+                at_ms => self.credentials_ended_at_ms.insert(agent.agent.clone(), at_ms),
             };
         }
         for agent in std::mem::take(&mut update.passwordless_agents) {
@@ -400,12 +408,9 @@ impl sip::DidAndAuthLookup for ClusterConfigView {
     fn temporary_login(&self, user: &str) -> Option<sip::TemporarySipLogin> {
         let (agent, until_seconds) = mtls::phone_credentials::parse_user(user)?;
         let tenant = self.tenant_of_agent(agent)?;
-        let ha1 = sip::DigestHa1::from_password(
-            user,
-            &self.realm,
-            &mtls::phone_credentials::password(&self.secret, user),
-            tenant,
-        );
+        let ended_at_ms = self.credentials_ended_at_ms.get(agent).copied().unwrap_or(0);
+        let password = mtls::phone_credentials::password(&self.secret, user, ended_at_ms);
+        let ha1 = sip::DigestHa1::from_password(user, &self.realm, &password, tenant);
         let until = sip::TimestampMs(until_seconds.saturating_mul(1_000));
         Some(sip::TemporarySipLogin { agent: agent.to_owned(), expires_at: until, ha1 })
     }
@@ -494,6 +499,27 @@ mod tests {
     }
 
     #[test]
+    fn browser_phone_password_changes_when_the_credentials_end() {
+        let header = v1::DirectoryView { secret: vec![7; 32], ..Default::default() };
+        let user = mtls::phone_credentials::user("anna", 1_766_620_800);
+        let mut view = None;
+        for (version, ended_at_ms) in (1..).zip([0, 1_000, 2_000, 0]) {
+            let agent = v1::Credential { agent: "anna".into(), ended_at_ms, ..Default::default() };
+            let update = v1::DirectoryView {
+                version,
+                since: version - 1,
+                passwordless_agents: vec![agent],
+                ..header.clone()
+            };
+            view = ClusterConfigView::updated(view.as_ref(), update).unwrap();
+
+            let password = mtls::phone_credentials::password(&[7; 32], &user, ended_at_ms);
+            let login = view.as_ref().and_then(|view| view.temporary_login(&user)).unwrap();
+            assert_eq!(login.ha1, sip::DigestHa1::from_password(&user, "", &password, 0));
+        }
+    }
+
+    #[test]
     fn browser_phone_login_encodes_agent_and_expiry() {
         let credential = |agent: &str, shard| v1::Credential {
             agent: agent.into(),
@@ -518,7 +544,7 @@ mod tests {
                 (login.agent.as_str(), login.expires_at),
                 (agent, sip::TimestampMs(1_766_620_800_000))
             );
-            let password = mtls::phone_credentials::password(&[7; 32], &user);
+            let password = mtls::phone_credentials::password(&[7; 32], &user, 0);
             assert_eq!(login.ha1, sip::DigestHa1::from_password(&user, "r", &password, tenant));
         }
         assert_eq!(

@@ -71,6 +71,10 @@ pub(crate) fn deactivate_agent(cx: &mut Context<impl AgentHooks>, key: AgentKey)
     if !cx.router[key].is_logged_out() {
         stop_taking_calls(cx, key, NextPresence::LoggedOut, "logged-out");
     }
+    unregister_phones(cx, key);
+}
+
+pub(crate) fn unregister_phones(cx: &mut Context<impl AgentHooks>, key: AgentKey) {
     sip_registrations::update_contacts(cx, key, Vec::clear);
 }
 

@@ -33,7 +33,9 @@ use agent_config::{
     agent_policy, has_agent_document, remove_agents, routing_config, update_agents,
 };
 use config_references::ConfigReferenceChecker;
-use config_removals::{deactivate_agent, remove_queues, replace_queue_channels};
+use config_removals::{
+    deactivate_agent, remove_queues, replace_queue_channels, unregister_ended_phones,
+};
 use config_validation::check_partial_change;
 use live_call_updates::{capture_previous_config, reconcile_calls, reconcile_legs};
 use queue_config::{refresh_changed_queues, set_queue_policy, update_queues, update_sticky_window};
@@ -169,6 +171,7 @@ fn apply_config_change(cx: &mut Context<Parts>, change: &ConfigChange) {
     for document in change.upserted(config_document::agent).filter(|agent| agent.deactivated) {
         deactivate_agent(cx, &document.name);
     }
+    unregister_ended_phones(cx, change);
 
     // Removals come last, so that calls and agents have already moved to what replaces them.
     remove_agents(cx, change, &agents);

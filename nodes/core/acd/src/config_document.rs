@@ -157,6 +157,7 @@ pub(crate) fn normalise(mut document: Document) -> Document {
         }
         Document::Agent(agent) => {
             (agent.ha1_md5, agent.ha1_sha256) = Default::default();
+            agent.ended_credentials.iter_mut().for_each(|ended| ended.sip_passwords.clear());
             (agent.role, agent.leads) = Default::default();
         }
         Document::Forwarding(forwarding) => {

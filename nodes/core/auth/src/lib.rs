@@ -331,13 +331,9 @@ impl Authenticator {
     ) -> Result<Option<proto::v1::PhoneLogin>, Status> {
         // Issue browser phone credentials only to an agent who has no static SIP contact. Calls for
         // an agent with a static contact always go to that address.
-        let has_phone =
-            !user.is_wallboard() && user.agent().is_some_and(|agent| agent.contact.is_empty());
-        Ok(if has_phone {
-            Some(self.current()?.keys.phone(&user.name, until_ms / 1_000))
-        } else {
-            None
-        })
+        let agent = user.agent().filter(|agent| !user.is_wallboard() && agent.contact.is_empty());
+        let Some(agent) = agent else { return Ok(None) };
+        Ok(Some(self.current()?.keys.phone(agent, until_ms / 1_000)))
     }
 
     /// Reloads a logged-in user's role and settings from the current configuration.

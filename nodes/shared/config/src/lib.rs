@@ -73,6 +73,7 @@ pub use plans::atomic_changeset::plan_rollback;
 pub use plans::config_diff::{compare, compare_visible};
 pub use plans::config_pruning::{PrunableDocuments, prune};
 pub use plans::document_deletion::{draining_queues, plan_queue_drain, plan_removal};
+pub use plans::ended_credentials::{UnitDeparture, end_credentials, unit_departures};
 pub use plans::flow_drafts::{DraftSummary, check_draft, draft_bytes, plan_draft};
 pub use plans::mobile_forwarding::{is_mobile_change, plan_mobile_forwarding};
 pub use plans::other_tenants::describe_changes_outside;

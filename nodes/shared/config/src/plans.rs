@@ -6,6 +6,7 @@ pub(crate) mod atomic_changeset;
 pub(crate) mod config_diff;
 pub(crate) mod config_pruning;
 pub(crate) mod document_deletion;
+pub(crate) mod ended_credentials;
 pub(crate) mod flow_drafts;
 pub(crate) mod mobile_forwarding;
 pub(crate) mod other_tenants;

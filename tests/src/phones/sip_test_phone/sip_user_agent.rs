@@ -136,7 +136,9 @@ impl SipUserAgent {
 
     pub(super) fn register(&mut self, gateway: SocketAddr, user: &str, password: &str) -> String {
         self.passwords.insert(user.to_owned(), password.to_owned());
-        let id = self.new_dialog(gateway, user, user, "Expires: 300\r\n");
+        // A browser phone's user name has its expiry after the agent's name.
+        let agent = user.split('~').next().unwrap_or(user);
+        let id = self.new_dialog(gateway, agent, user, "Expires: 300\r\n");
         if let Some(dialog) = self.calls.get_mut(&id) {
             dialog.target = format!("sip:{gateway}");
         }

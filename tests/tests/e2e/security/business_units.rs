@@ -218,7 +218,7 @@ fn check_shared_reports(sam: &ConversationClient, cleo: &ConversationClient) -> 
     Ok(())
 }
 
-/// A login password or a SIP password that a unit's admin may have set outlasts neither a new role, nor a move out of the unit.
+/// Nothing that a unit's admin may know of a user outlasts a new role, or a move out of the unit.
 fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
     let user =
         |name| format!("--- {{ kind: Agent, name: {name}, team: north, password: {PASSWORD} }}\n");
@@ -247,9 +247,16 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
     let provider = ScimClient::connect(&mut centre.fixture.cluster, "main")?;
 
     let gateway = centre.fixture.cluster.sip(1);
-    let registers =
-        |name, password| centre.customer.phone.register(gateway, name, password).is_ok();
-    ensure!(registers("max", PASSWORD));
+    let registers = |name: &str, password: &str| {
+        centre.customer.phone.register(gateway, name, password).is_ok()
+    };
+    let browser_registers = |session: &Value| {
+        let [user, password] = ["user", "password"].map(|it| session["phone"][it].as_str());
+        registers(user.unwrap_or_default(), password.unwrap_or_default())
+    };
+    let max = wait_for("the user logs in", || centre.fixture.log_in("max").ok())?;
+    let (_, browser) = max.request("POST /api/Desk/GetSession", &json!({}))?;
+    ensure!(registers("max", PASSWORD) && browser_registers(&browser), "{browser}");
 
     let mut sessions = Vec::new();
     for (name, group) in cases {
@@ -275,7 +282,15 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
     }
     ensure!(registers("paul", PASSWORD));
     let audit = centre.fixture.cluster.query(&["audit"])?.to_string();
-    ensure!(audit.contains("agent max: passwords ended, because the user left a unit"), "{audit}");
+    let record = "max: SIP password and sessions ended, because the user left the unit sales";
+    ensure!(audit.contains(record), "{audit}");
+
+    ensure!(!browser_registers(&browser));
+    centre.fixture.cluster.query_until(&["agent", "show", "max"], |shown| {
+        shown["contacts"].as_array().is_some_and(Vec::is_empty)
+    })?;
+    centre.fixture.cluster.apply(&user("max"))?;
+    ensure!(!registers("max", PASSWORD), "an old file has brought the password back");
 
     // A move keeps the SIP password that comes with it.
     let back = "{ kind: Team, name: west, unit: sales }

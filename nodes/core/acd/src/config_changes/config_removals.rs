@@ -10,6 +10,7 @@ use super::ConfigChange;
 use super::agent_config::update_text_channels;
 use super::live_call_updates::names_of_kind;
 use crate::call_store::{CallState, ReleaseReason};
+use crate::config_document::{self, Document};
 use crate::context::Context;
 use crate::parts::{self, Parts};
 use crate::router_state::{is_text_queue, routing_channel};
@@ -21,6 +22,19 @@ pub(super) fn deactivate_agent(cx: &mut Context<Parts>, name: &str) {
     agents::deactivate_agent(cx, key);
     calls::stop_ringing_mobile(cx, key);
     clear_agent_references(cx, key);
+}
+
+/// Removes the SIP registrations of the agents whose credentials a change has ended.
+pub(super) fn unregister_ended_phones(cx: &mut Context<Parts>, change: &ConfigChange) {
+    for old in &change.replaced {
+        let new = config_document::key(old).and_then(|key| change.upserts.get(&key));
+        if let (Document::Agent(old), Some(Document::Agent(new))) = (&**old, new.map(|it| &**it))
+            && new.ended_credentials != old.ended_credentials
+            && let Ok(key) = cx.agent_key(&new.name)
+        {
+            agents::unregister_phones(cx, key);
+        }
+    }
 }
 
 pub(super) fn remove_agent(cx: &mut Context<Parts>, key: AgentKey) {

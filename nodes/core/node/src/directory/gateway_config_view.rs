@@ -361,21 +361,24 @@ fn add_to_view(view: &mut DirectoryView, document: &Document, tenants: &BTreeMap
         Some(document::Kind::Country(country)) => view.countries.push(country.clone()),
         // Gateways refuse the phones of a user whom they do not know.
         Some(document::Kind::Agent(agent)) if agent.deactivated => {}
-        Some(document::Kind::Agent(agent)) if !agent.ha1_md5.is_empty() => {
-            view.credentials.push(Credential {
+        Some(document::Kind::Agent(agent)) => {
+            let credential = Credential {
                 agent: agent.name.clone(),
                 shard: shard(),
-                ha1_md5: agent.ha1_md5.clone(),
-                ha1_sha256: agent.ha1_sha256.clone(),
                 site: agent.site.clone(),
-            })
+                ended_at_ms: agent.ended_credentials.as_ref().map_or(0, |ended| ended.at_ms),
+                ..Credential::default()
+            };
+            if agent.ha1_md5.is_empty() {
+                view.passwordless_agents.push(credential);
+            } else {
+                view.credentials.push(Credential {
+                    ha1_md5: agent.ha1_md5.clone(),
+                    ha1_sha256: agent.ha1_sha256.clone(),
+                    ..credential
+                });
+            }
         }
-        Some(document::Kind::Agent(agent)) => view.passwordless_agents.push(Credential {
-            agent: agent.name.clone(),
-            shard: shard(),
-            site: agent.site.clone(),
-            ..Credential::default()
-        }),
         // Gateways do not need the other kinds, such as queues and IVR flows.
         _ => {}
     }

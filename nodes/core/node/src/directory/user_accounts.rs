@@ -167,9 +167,8 @@ impl Directory {
         }
     }
 
-    /// Ends the passwords and sessions of each provisioned user who leaves a unit or gets another role, in
-    /// a tenant with units. A unit's admins may have set those passwords, even before the user was
-    /// provisioned, and groups grant roles without a review. Returns what the gateways must reload.
+    /// Ends the credentials of the provisioned users whom a unit's admins no longer manage. Returns what
+    /// the gateways must reload.
     pub(super) fn follow_unit_leavers(
         &mut self,
         before: &DocumentStore,
@@ -177,62 +176,39 @@ impl Directory {
         by: &str,
     ) -> Vec<GatewayConfigPart> {
         let after = Arc::clone(&self.documents);
-        let has_team_moved = after.of_kind_named("Team").any(|team| {
-            let old = config::key(team).and_then(|key| before.get(&key));
-            old.is_some_and(|old| old.unit != team.unit)
-        });
-        let users: Vec<&Arc<Document>> = match has_team_moved {
-            true => after.of_kind_named("Agent").collect(),
-            false => changes.iter().filter_map(|change| change.after.as_ref()).collect(),
-        };
-
+        let changed = changes.iter().filter_map(|change| change.after.as_ref());
         let mut parts = Vec::new();
         let mut descriptions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for new in users {
-            let Some(Agent { name, scim: Some(_), .. }) = agent_in(new) else { continue };
-            let Some(old) = before.find("Agent", &new.tenant, name) else { continue };
-            let unit = before.unit_of(old);
-            let has_left = !unit.is_empty() && unit != after.unit_of(new);
-            let grant = after.grant_of(new);
-            let has_new_role = grant.is_some()
-                && grant != before.grant_of(old)
-                && after.has_units(&new.tenant)
-                && !after.is_emergency_account(&new.tenant, name);
-            if !has_left && !has_new_role {
-                continue;
-            }
-
+        for (new, reason) in config::unit_departures(before, &after, changed) {
+            let old = config::key(new).and_then(|key| agent_in(before.get(&key)?));
+            let Some(old @ Agent { name, .. }) = old else { continue };
             let has_login_password = self.login_passwords.get(&new.tenant, name).is_some()
                 && !self.login_passwords.is_locked(name);
+
             self.login_passwords.end(&new.tenant, name, self.at_ms);
             self.password_links.remove(name);
             self.accounts.totp_seeds.remove(name);
             self.revoked_sessions.revoke(name.clone(), 0, self.at_ms);
-            let part = self.end_sip_password(old, new);
+            self.end_phone_credentials(old, new);
+            parts.push(GatewayConfigPart::Agent(name.clone()));
 
-            if has_login_password || part.is_some() {
-                let reason = if has_left { "left a unit" } else { "got another role" };
-                let text = format!("agent {name}: passwords ended, because the user {reason}");
-                descriptions.entry(&new.tenant).or_default().push(text);
-            }
-            parts.extend(part);
+            let ended = match (has_login_password, !old.ha1_md5.is_empty()) {
+                (true, true) => "login password, SIP password and sessions",
+                (true, false) => "login password and sessions",
+                (false, true) => "SIP password and sessions",
+                (false, false) => "sessions",
+            };
+            let text = format!("agent {name}: {ended} ended, because the user {reason}");
+            descriptions.entry(&new.tenant).or_default().push(text);
         }
         self.audit_users(by, descriptions);
         parts
     }
 
-    /// Removes a user's SIP password from their document, unless the same change has set a new one.
-    fn end_sip_password(&mut self, old: &Document, new: &Document) -> Option<GatewayConfigPart> {
-        let (before, agent) = (agent_in(old)?, agent_in(new)?);
-        let digests = [(&before.ha1_md5, &agent.ha1_md5), (&before.ha1_sha256, &agent.ha1_sha256)];
-        if !digests.iter().any(|(old, new)| !old.is_empty() && old == new) {
-            return None;
-        }
-
-        let mut document = new.clone();
-        config::remove_password_digests(&mut document);
+    /// Ends a user's SIP password, unless the change has set a new one, and their browser phone's.
+    fn end_phone_credentials(&mut self, old: &Agent, new: &Document) {
+        let document = config::end_credentials(old, new, self.at_ms);
         Arc::make_mut(&mut self.documents).put(&Arc::new(document));
-        Some(GatewayConfigPart::Agent(agent.name.clone()))
     }
 
     /// Audits the changes of login policies, which auditors cannot read in the configuration.
@@ -302,11 +278,18 @@ impl Directory {
             ([None, _], _) => self.accounts.former_users.remove(tenant, name),
             ([Some(old), Some(new)], _) => {
                 // One who returns may have left before the tenant had a policy.
-                if new.deactivated != old.deactivated
-                    && self.documents.login_policy_of(tenant).is_some()
-                {
+                let has_policy = self.documents.login_policy_of(tenant).is_some();
+                if new.deactivated != old.deactivated && has_policy {
                     self.login_passwords.end(tenant, name, self.at_ms);
                     self.accounts.totp_seeds.remove(name);
+                }
+                // Such a reactivation has dropped the SIP password, and the gateways reload the user.
+                if let Some(user) = &change.after
+                    && old.deactivated
+                    && !new.deactivated
+                    && (has_policy || new.scim.is_some() && new.ha1_md5.is_empty())
+                {
+                    self.end_phone_credentials(old, user);
                 }
             }
             ([Some(_), None], None) => {}

@@ -3,15 +3,18 @@
 
 use std::sync::Arc;
 
-use api_types::v1::{Document, DocumentError, document::Kind};
+use api_types::v1::{Agent, Document, DocumentError, document::Kind};
 
 use crate::model::{
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, field_error},
 };
 
-/// Removes the password digests of an agent or a trunk.
+/// Removes the password digests of an agent or a trunk, and what is left of an agent's ended ones.
 pub fn remove_password_digests(document: &mut Document) {
+    if let Some(Kind::Agent(Agent { ended_credentials: Some(ended), .. })) = &mut document.kind {
+        ended.sip_passwords.clear();
+    }
     if let Some((md5, sha256)) = digests_mut(document) {
         md5.clear();
         sha256.clear();

@@ -44,9 +44,11 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
         let is_new_role = old.is_none_or(|old| old.role() != new.role());
         let was_limited = before.is_some_and(|it| !granted_units(it).is_empty());
         let is_in_unit = || !change.after.unit_of(&parsed.document).is_empty();
+        // A provisioned user's passwords end instead.
+        let keeps_password = new.scim.is_none() || change.after.is_emergency_account(&parsed.document.tenant, &new.name);
         let message = if is_for_tenant && (was_limited || is_new_role && is_in_unit()) {
             format!("the user now has the role {role} for the whole tenant, not only for a unit")
-        } else if change.after.outgrows_unit(before?, &parsed.document) {
+        } else if keeps_password && change.after.outgrows_unit(before?, &parsed.document) {
             format!("the user gets the role {role} beyond their unit, whose admins may know their password")
         } else if new.custom_role.is_empty() && !old?.custom_role.is_empty() {
             format!("the user loses the custom role, and now has the whole role {role}")

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::v1::{Country, Document, DocumentError, document};
 
-use super::{ConfigChangePlan, config_diff, scim_ownership, user_status};
+use super::{ConfigChangePlan, config_diff, ended_credentials, scim_ownership, user_status};
 use crate::checks::{
     self, config_submitter::ConfigSubmitter, pending_change::PendingConfigChange, secret_references,
 };
@@ -32,6 +32,7 @@ pub(crate) fn plan(
     errors.extend(user_findings.errors);
     let set_by_scim = scim_ownership::keep(before, &mut incoming, author);
     let still_deactivated = user_status::keep_deactivated(before, &mut incoming);
+    let ended_passwords = ended_credentials::keep(before, &mut incoming);
     let (mut change, duplicates) = PendingConfigChange::new(before, &incoming);
     errors.extend(duplicates);
 
@@ -46,6 +47,8 @@ pub(crate) fn plan(
     let mut warnings = checks::find_warnings(&change, author, early_warnings);
     warnings.extend(still_deactivated);
     warnings.extend(set_by_scim);
+    warnings.extend(ended_passwords);
+    warnings.extend(ended_credentials::warning(before, &change.after, &incoming));
     warnings.extend(user_findings.warnings);
 
     // `change` shares the submitted documents. Without it, they move into the plan uncopied.

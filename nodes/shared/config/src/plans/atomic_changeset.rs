@@ -9,6 +9,7 @@ use api_types::v1::DocumentError;
 use super::{
     ConfigChangePlan, apply_planner,
     document_deletion::{is_deletable, plan_without},
+    ended_credentials::keep_current_password,
     mobile_forwarding::with_mobile_of,
     scim_ownership::is_provisioned,
     submitted_files::sort_diagnostics,
@@ -74,7 +75,8 @@ pub fn plan_rollback(
         // Agents set their mobiles themselves, so a rollback must not restore an earlier number.
         let then = then.and_then(|then| with_mobile_of(then, now.map(|now| &**now)));
         match (now, then) {
-            (_, Some(then)) => {
+            (_, Some(mut then)) => {
+                keep_current_password(&mut then, now.map(|now| &**now));
                 incoming.push(ParsedDocument {
                     document: Arc::new(then),
                     key: key.clone(),
