@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { dayTicks, intervalLabels, largestGaps, sumKnown, trimUnusedHours } from '../../nodes/desk/pages/planning/intervals.ts';
 import { parsePeriod, parseWhatIf, withinHorizon } from '../../nodes/desk/pages/planning/period.ts';
-import { absentFrom, editedActivities, shiftRows, withStart } from '../../nodes/desk/pages/planning/shift-edits.ts';
+import { absentFrom, editedActivities, likeliestShift, shiftRows, startDates, withStart } from '../../nodes/desk/pages/planning/shift-edits.ts';
 import { deviationsOf, timelineRows } from '../../nodes/desk/pages/planning/timeline-rows.ts';
 import { setTimeZone } from '../../nodes/desk/pages/ui/format.ts';
 
@@ -91,4 +91,12 @@ test('edits of a night shift stay in that night, and unchanged times keep their 
   assert.equal(times([work, withStart(pause, '23:45')])[1], '24 23:45 25 00:15');
   assert.deepEqual(times(absentFrom([work, pause], '01:00', 'Sick')), ['24T22:00:00+02:00 25 01:00', '25 01:00 25T06:00:00+01:00']);
   assert.deepEqual(times(absentFrom([work, pause], '21:00', 'Sick')), ['24T22:00:00+02:00 25T06:00:00+01:00']);
+});
+
+test('of two night shifts, the running one is edited, and its rows show their days', () => {
+  const night = (date, next) => ({ date, activities: [{ start: `${date}T22:00:00+01:00`, end: `${next}T06:00:00+01:00`, activity: 'work', kind: 'work' }] });
+  const shifts = [night('2027-01-04', '2027-01-05'), night('2027-01-05', '2027-01-06')];
+  assert.deepEqual([-600, 292, 720, 1380].map((now) => likeliestShift(shifts, '2027-01-05', now).date), ['2027-01-05', '2027-01-04', '2027-01-05', '2027-01-05']);
+  assert.equal(likeliestShift([shifts[0], { date: '2027-01-05', activities: [] }], '2027-01-05', 720).date, '2027-01-04');
+  assert.deepEqual(startDates('2027-01-04', absentFrom(editedActivities(shifts[0].activities), '04:00', 'sick')), ['2027-01-04', '2027-01-05']);
 });

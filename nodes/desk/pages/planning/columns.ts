@@ -37,8 +37,20 @@ export const INTERVAL_COLUMNS: ReportColumn<ForecastInterval>[] = [
   { title: publication.published, format: 'decimal', value: (row) => row.published_calls },
 ];
 
+/** The service level that the planned agents are expected to reach, over all calls of the planned days. */
+export function serviceLevelColumn({ intervals, assumptions }: Forecast): NumberColumn<Totals> {
+  const known = intervals.filter((it) => it.service_level !== undefined);
+  const [calls = 0, inTime = 0] = [known.map((it) => it.calls), known.map((it) => it.calls * (it.service_level ?? 0))].map(sumKnown);
+  const goal = assumptions && assumptions.service_level_goal_percent / 100;
+  return { title: metricTitles.service_level, format: 'ratio', value: () => (calls ? inTime / calls : undefined), goal: () => goal, definition: definitions.serviceLevel };
+}
+
+/** Adds up the calls and the hours of days or of queues. */
+export function sumTotals(rows: readonly Totals[]): Totals {
+  return Object.fromEntries((['calls', 'hours_needed', 'hours_planned', 'hours_understaffed'] as const).map((field) => [field, sumKnown(rows.map((row) => row[field]))]));
+}
+
 /** Sums up a forecast. Its errors are those of forecasts for the next day. */
 export function totalsOf({ days, accuracy }: Forecast): Totals {
-  const sums = (['calls', 'hours_needed', 'hours_planned', 'hours_understaffed'] as const).map((field) => [field, sumKnown(days.map((day) => day[field]))]);
-  return { ...Object.fromEntries(sums), ...accuracy.find((entry) => entry.days_ahead === 1) };
+  return { ...sumTotals(days), ...accuracy.find((entry) => entry.days_ahead === 1) };
 }

@@ -1,6 +1,7 @@
 // The days of a forecast, with their gaps and overrides.
 import type { VNode } from 'preact';
 import type { Forecast, ForecastDay } from '../api/types.ts';
+import { locale } from '../i18n.ts';
 import { toSheet, type NumberColumn } from '../reports/columns.ts';
 import { t as reports } from '../reports/messages.ts';
 import { CardHeader, tableColumn } from '../reports/report-table.tsx';
@@ -15,11 +16,12 @@ import type { Filters } from './filters.tsx';
 import { dayLabel, largestGaps, type Gap } from './intervals.ts';
 import { t } from './messages.ts';
 import { describeOverride, formatChange, showOverrideDialog } from './overrides.tsx';
-import { PublishButton, t as publication } from './publication.tsx';
+import { t as publication } from './publication.tsx';
 
 const PAGE_SIZE = 14;
 /** Gaps of fewer agent hours are not highlighted, because shared agents cause them on most days. */
 const HIGHLIGHTED_HOURS_MIN = 1;
+const hoursFormat = new Intl.NumberFormat(locale, { style: 'unit', unit: 'hour', maximumFractionDigits: 1 });
 
 export function DayTable({ forecast, filters, onChange }: { forecast: Forecast, filters: Filters, onChange: (() => void) | undefined }): VNode {
   const { queue, days, intervals } = forecast;
@@ -42,7 +44,6 @@ export function DayTable({ forecast, filters, onChange }: { forecast: Forecast, 
   return (
     <section class="card planning-table" aria-label={t.days}>
       <CardHeader title={t.days}>
-        <PublishButton queue={queue} filters={filters} onPublished={onChange} />
         <span class="muted planning-end">{t.allIntervals}</span>
         <ExportButtons name={`forecast-${queue}-${filters.period.date}`} sheet={() => toSheet(INTERVAL_COLUMNS, intervals)} />
       </CardHeader>
@@ -58,7 +59,7 @@ function optionalColumn(days: ForecastDay[], column: NumberColumn<ForecastDay>):
 
 function GapBadge({ gap }: { gap: Gap | undefined }): VNode | null {
   if (!gap) return null;
-  const times = `${formatTime(gap.startMs)}–${formatTime(gap.endMs)}`;
+  const times = `${formatTime(gap.startMs)}–${formatTime(gap.endMs)} · ${hoursFormat.format(gap.agentHours)}`;
   return gap.agentHours < HIGHLIGHTED_HOURS_MIN ? <span class="badge">{times}</span> : <span class="badge danger"><Icon name="warning" />{times}</span>;
 }
 

@@ -17,7 +17,7 @@ import { useChanges, useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames, type Choices } from '../ui/names.ts';
 import { Assumptions } from './assumptions.tsx';
-import { ERROR_COLUMNS, TOTAL_COLUMNS, totalsOf } from './columns.ts';
+import { ERROR_COLUMNS, TOTAL_COLUMNS, serviceLevelColumn, totalsOf } from './columns.ts';
 import { DayTable } from './day-table.tsx';
 import { IntervalField, PeriodFields, slowRequest, useFilters, type Filters } from './filters.tsx';
 import { ForecastCharts } from './forecast-charts.tsx';
@@ -27,6 +27,7 @@ import { LinkedQueues } from './linked-queues.tsx';
 import { t } from './messages.ts';
 import { Overrides } from './overrides.tsx';
 import { parseWhatIf, withinHorizon } from './period.ts';
+import { PublishButton } from './publication.tsx';
 import { Simulation } from './simulation.tsx';
 
 export function ForecastTab(): VNode {
@@ -46,10 +47,15 @@ export function ForecastTab(): VNode {
     <>
       <section class="card" aria-label={reports.filters}>
         <div class="filters">
-          <SelectField label={common.queue} value={queue} options={queues} onChange={(name) => filters.set({ queue: name })} />
+          <div class="planning-queue"><SelectField label={common.queue} value={queue} options={queues} onChange={(name) => filters.set({ queue: name })} /></div>
           <PeriodFields filters={filters} />
           <IntervalField filters={filters} />
-          {onChange && <Button class="planning-end" icon="upload" onClick={async () => await showImport(app, 'history', queue) && onChange()}>{t.importHistory}</Button>}
+          {onChange && (
+            <div class="buttons planning-end">
+              <PublishButton queue={queue} filters={filters} onPublished={onChange} />
+              <Button icon="upload" onClick={async () => await showImport(app, 'history', queue) && onChange()}>{t.importHistory}</Button>
+            </div>
+          )}
         </div>
       </section>
       {period.days < filters.period.days && <p class="info-box" role="status">{t.horizon}</p>}
@@ -88,7 +94,7 @@ function QueueForecast({ queue, filters, revision, onChange }: QueueForecastProp
       <QueryResult<Forecast> query={{ ...query, data: forecast }}>
         {(shown) => (
           <>
-            <Headlines columns={[...TOTAL_COLUMNS, ...ERROR_COLUMNS]} total={totalsOf(shown)} previous={undefined} />
+            <Headlines columns={[...TOTAL_COLUMNS, serviceLevelColumn(shown), ...ERROR_COLUMNS]} total={totalsOf(shown)} previous={undefined} />
             <ForecastCharts forecast={shown} />
             <LinkedQueues forecast={shown} filters={filters} />
             <Warnings warnings={shown.warnings} />

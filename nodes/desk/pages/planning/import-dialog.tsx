@@ -23,7 +23,7 @@ import { ActivityFields, distinctActivities, saveActivities, suggestedActivities
 import { slowRequest } from './filters.tsx';
 import { bestMapping, canSaveMappings, columnName, columnsOf, emptyMapping, foldName, useMappings } from './import-mappings.ts';
 import { columnLabels, t } from './import-messages.ts';
-import { Summary, UnknownNames } from './import-parts.tsx';
+import { FirstRows, Summary, UnknownNames } from './import-parts.tsx';
 import { importRows, readFile, type ChosenFile } from './import-requests.ts';
 import { tabTitles } from './messages.ts';
 
@@ -32,7 +32,7 @@ const NAME_LENGTH_MAX = 64;
 interface ImportDialogProps {
   app: App;
   kind: 'history' | 'shifts';
-  /** The queue of a history file that does not name several. */
+  /** The queue of a history file that names none. */
   queue?: string;
   onClose: (hasChanged?: boolean) => void;
 }
@@ -52,7 +52,7 @@ function useLatest<T>(data: T | undefined, subject: string): T | undefined {
 function ImportDialog({ app: { session, live }, onClose, ...initial }: ImportDialogProps): VNode {
   const [file, setFile] = useState<ChosenFile & { id: number }>();
   const [mapping, setMapping] = useState(emptyMapping(initial.kind));
-  const [queue, setQueue] = useState(initial.queue ?? '');
+  const [chosenQueue, setQueue] = useState<string>();
   const [saveAs, setSaveAs] = useState('');
   const [editedNames, setEditedNames] = useState<string[]>([]);
   const [editedActivities, setEditedActivities] = useState<ActivityDrafts>(new Map());
@@ -63,10 +63,14 @@ function ImportDialog({ app: { session, live }, onClose, ...initial }: ImportDia
   const savedFiles = saved.data?.files.filter((it) => it.kind === mapping.kind) ?? [];
   const isHistory = mapping.kind === 'history';
   const queues = Object.entries(allQueueTitles(session)).map(([name, title]) => [name, title || name] as const).sort(([, left], [, right]) => left.localeCompare(right));
+  const titleOf = (name: string): string => allQueueTitles(session)[name] || name;
 
   const subject = `${file?.id} ${mapping.kind}`;
-  const read = useQuery(async () => file && readFile(file, mapping, queue), [subject, mapping.columns, mapping.date_order, mapping.time_zone, mapping.rows_are_calls, queue]);
-  const { sheets = [], meanings = [], shifts, queue_count: queueCount = 0 } = useLatest(read.data, subject) ?? {};
+  // Before cluster version 16, an import cannot name its queues.
+  const target = chosenQueue !== undefined || !hasMappings ? { queue: chosenQueue ?? initial.queue } : { default_queue: initial.queue };
+  const read = useQuery(async () => file && readFile(file, mapping, target), [subject, mapping.columns, mapping.date_order, mapping.time_zone, mapping.rows_are_calls, chosenQueue]);
+  const { sheets = [], meanings = [], shifts, intervals, queue_count: queueCount = 0 } = useLatest(read.data, subject) ?? {};
+  const queue = target.queue ?? (queueCount ? '' : initial.queue) ?? '';
   const activityNames = useMemo(() => distinctActivities(shifts?.map((row) => row.activity) ?? []), [shifts]);
   const activities = useMemo(() => {
     const suggested = saved.data && canSave ? suggestedActivities(session, activityNames, saved.data) : [];
@@ -74,7 +78,7 @@ function ImportDialog({ app: { session, live }, onClose, ...initial }: ImportDia
   }, [session, canSave, activityNames, saved.data, editedActivities]);
   const dryRun = useQuery(async () => {
     if (!read.data || read.data.refusal) return undefined;
-    return importRows(read.data, { dry_run: true, skip_unknown: hasMappings, names: mapping.names, trial_activities: [...activities.values()] });
+    return importRows(read.data, titleOf, { dry_run: true, skip_unknown: hasMappings, names: mapping.names, trial_activities: [...activities.values()] });
   }, [read.data, mapping.names, JSON.stringify([...activities])]);
   const summary = useLatest(dryRun.data, subject);
   const unknown = summary?.unknown_names ?? [];
@@ -130,7 +134,7 @@ function ImportDialog({ app: { session, live }, onClose, ...initial }: ImportDia
   }
 
   async function deleteHistory(): Promise<void> {
-    const title = `${t.deleteHistory}: ${allQueueTitles(session)[queue] || queue}`;
+    const title = `${t.deleteHistory}: ${titleOf(queue)}`;
     if (!await confirmAction({ title, text: t.deleteHistoryHelp, action: common.delete, danger: true })) return;
     await rpc('Forecasts/DeleteForecastHistory', { queue }, slowRequest());
     onClose(true);
@@ -144,7 +148,7 @@ function ImportDialog({ app: { session, live }, onClose, ...initial }: ImportDia
     try {
       await saveActivities(activities);
       if (canSave && saveAs.trim()) await rpc('Shifts/SetImportMappings', { files: [{ ...mapping, name: saveAs.trim(), columns: columnsOf(sheets) }] });
-      await importRows(read.data, { dry_run: false, skip_unknown: mapping.skip_unknown, names: mapping.names });
+      await importRows(read.data, titleOf, { dry_run: false, skip_unknown: mapping.skip_unknown, names: mapping.names });
       onClose(true);
       showToast(files.imported);
     } catch (failure) {
@@ -198,6 +202,7 @@ function ImportDialog({ app: { session, live }, onClose, ...initial }: ImportDia
         {unknown.length + editedNames.length > 0 && (
           <UnknownNames live={live} queues={queues} mapping={mapping} unknown={unknown} edited={editedNames} onName={chooseName} />
         )}
+        {!problem && <FirstRows shifts={shifts} intervals={intervals} />}
         {!problem && warnings.map((warning, index) => <p key={index} class="warning-box" lang="en">{warning}</p>)}
         <footer>
           <div class="planning-result" role="status" aria-busy={read.isLoading || dryRun.isLoading}>

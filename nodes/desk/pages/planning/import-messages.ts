@@ -38,6 +38,7 @@ export const t = defineMessages({
   dayFirst: ['Day first (31/12/2026)', 'Tag zuerst (31/12/2026)', 'Сначала день (31/12/2026)'],
   monthFirst: ['Month first (12/31/2026)', 'Monat zuerst (12/31/2026)', 'Сначала месяц (12/31/2026)'],
   preview: ['Preview', 'Vorschau', 'Предварительный просмотр'],
+  firstRows: ['The first rows, as they were read', 'Die ersten Zeilen, wie sie gelesen wurden', 'Первые строки, как они прочитаны'],
   warningsAbove: ['Warnings above', 'Warnungen oben', 'Предупреждений выше'],
   readIn: ['Local times in', 'Ortszeiten in', 'Местное время'],
   intervalMinutes: ['Minutes per interval', 'Minuten pro Intervall', 'Минут в интервале'],

@@ -1,6 +1,7 @@
-// The parts of the import dialog that do not depend on its state: the unknown names and the summary.
+// The parts of the import dialog that do not depend on its state: the unknown names, the first rows and the summary.
 import type { VNode } from 'preact';
 import type { FileMapping } from '../api/types.ts';
+import { formatValue } from '../reports/columns.ts';
 import { t as reports } from '../reports/messages.ts';
 import type { App } from '../shell/app-context.ts';
 import { AgentPicker } from '../supervisor/agent-picker.tsx';
@@ -8,11 +9,12 @@ import { formatDate } from '../ui/days.ts';
 import { Field, SelectField } from '../ui/field.tsx';
 import { formatNumber } from '../ui/format.ts';
 import type { Choices } from '../ui/names.ts';
-import { t } from './import-messages.ts';
-import type { ImportSummary } from './import-requests.ts';
+import { columnLabels, t } from './import-messages.ts';
+import type { ImportSummary, PlanningFile } from './import-requests.ts';
 
 /** More unknown names appear as these are mapped. */
 const UNKNOWN_SHOWN_MAX = 12;
+const FIRST_ROWS = 3;
 
 interface UnknownNamesProps {
   live: App['live'];
@@ -39,6 +41,23 @@ export function UnknownNames({ live, queues, mapping, unknown, edited, onName }:
           </Field>
         )))}
     </fieldset>
+  );
+}
+
+/** Shows how the file was understood. A column that is empty in these rows is left out. */
+export function FirstRows({ shifts = [], intervals = [] }: Pick<PlanningFile, 'shifts' | 'intervals'>): VNode | null {
+  const rows: Partial<Record<keyof typeof columnLabels, string>>[] = [
+    ...shifts.slice(0, FIRST_ROWS),
+    ...intervals.slice(0, FIRST_ROWS).map((it) => ({ ...it, calls: formatNumber(it.calls), aht_seconds: it.aht_seconds ? formatValue('time', it.aht_seconds * 1000) : '' })),
+  ];
+  const fields = (['agent', 'queue', 'media_type', 'start', 'end', 'activity', 'calls', 'aht_seconds'] as const).filter((field) => rows.some((row) => row[field]));
+  if (!rows.length) return null;
+  return (
+    <table class="planning-first-rows">
+      <caption>{t.firstRows}</caption>
+      <thead><tr>{fields.map((field) => <th key={field} scope="col">{columnLabels[field]}</th>)}</tr></thead>
+      <tbody>{rows.map((row, index) => <tr key={index}>{fields.map((field) => <td key={field}>{row[field]}</td>)}</tr>)}</tbody>
+    </table>
   );
 }
 

@@ -8,6 +8,8 @@ import { slowRequest } from './filters.tsx';
 import { t } from './import-messages.ts';
 import { t as planning, tabTitles } from './messages.ts';
 
+const NAMED_QUEUES_MAX = 3;
+
 export interface ChosenFile {
   name: string;
   content: Blob;
@@ -44,16 +46,18 @@ interface ImportChoices {
   trial_activities?: ActivityMapping[];
 }
 
-export function readFile(file: ChosenFile, { kind, columns, date_order: order, time_zone, rows_are_calls }: FileMapping, queue: string): Promise<PlanningFile> {
-  const options = JSON.stringify({ file_name: file.name, date_order: order || undefined, planning: { columns, time_zone, rows_are_calls, queue } });
+/** `queue` takes a file that names one other queue, and `default_queue` only a file that names none. */
+export function readFile(file: ChosenFile, { kind, columns, date_order: order, time_zone, rows_are_calls }: FileMapping, target: { queue?: string, default_queue?: string }): Promise<PlanningFile> {
+  const options = JSON.stringify({ file_name: file.name, date_order: order || undefined, planning: { columns, time_zone, rows_are_calls, ...target } });
   return upload(`import/${kind === 'history' ? 'ForecastHistory' : 'Shifts'}?options=${encodeURIComponent(options)}`, file.content);
 }
 
-export async function importRows({ shifts, intervals, queue, interval_minutes }: PlanningFile, { trial_activities, ...choices }: ImportChoices): Promise<ImportSummary> {
+export async function importRows({ shifts, intervals, queue, interval_minutes }: PlanningFile, titleOf: (queue: string) => string, { trial_activities, ...choices }: ImportChoices): Promise<ImportSummary> {
   if (shifts) {
     const result = await rpc('Shifts/ImportShifts', { shifts, trial_activities, ...choices }, slowRequest());
     return { ...result, facts: [[tabTitles.shifts, result.shifts], [common.agents, result.agents], [t.workHours, result.work_hours], [t.replaced, result.replaced]] };
   }
   const result = await rpc('Forecasts/ImportForecastHistory', { queue, intervals, interval_minutes, ...choices }, slowRequest());
-  return { ...result, facts: [[common.queues, queue ? 1 : result.queues.length], [planning.days, result.days], [t.intervalMinutes, result.interval_minutes], [reports.calls, result.calls]] };
+  const queues = queue ? [queue] : result.queues;
+  return { ...result, facts: [[common.queues, queues.length && queues.length <= NAMED_QUEUES_MAX ? queues.map(titleOf).join(', ') : queues.length], [planning.days, result.days], [t.intervalMinutes, result.interval_minutes], [reports.calls, result.calls]] };
 }

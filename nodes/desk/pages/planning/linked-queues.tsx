@@ -6,29 +6,21 @@ import { useNames } from '../ui/names.ts';
 import type { Filters } from './filters.tsx';
 import { t } from './messages.ts';
 
-type Linked = Pick<Forecast, 'planned_with' | 'planned_with_count'>;
+const NAMES_MAX = 4;
 
-const NAMES_IN_NOTE = 8;
-const NAMES_IN_CELL = 2;
-
-export function LinkedQueues({ forecast, filters }: { forecast: Linked; filters: Filters }): VNode | null {
+/** Names the first queues, and counts the rest, which includes those that the user may not see. */
+export function LinkedQueues({ forecast, filters }: { forecast: Forecast; filters: Filters }): VNode | null {
   const names = useNames();
   if (forecast.planned_with_count === 0) return null;
-  const items = listOf(forecast, NAMES_IN_NOTE, (queue) => <a href={filters.forecastHref({ queue })}>{names.queue(queue)}</a>);
+  const links = forecast.planned_with.slice(0, NAMES_MAX).map((queue) => <a key={queue} href={filters.forecastHref({ queue })}>{names.queue(queue)}</a>);
+  const rest = forecast.planned_with_count - links.length;
+  const items = rest > 0 ? [...links, t.otherQueues(formatNumber(rest))] : links;
   return (
     <p class="info-box" role="note">
-      <span>{t.plannedTogether} {items.map((item, index) => <Fragment key={index}>{index > 0 && ', '}{item}</Fragment>)}</span>
+      <span>
+        {t.plannedTogether} {items.map((item, index) => <Fragment key={index}>{index > 0 && ', '}{item}</Fragment>)}.
+        {forecast.channel !== 'voice' && ` ${t.includesInterruptions}`}
+      </span>
     </p>
   );
-}
-
-export function linkedQueueNames(row: Linked, nameOf: (queue: string) => string): string {
-  return listOf(row, NAMES_IN_CELL, nameOf).join(', ');
-}
-
-/** Shows the first queues, and counts the rest, which includes those that the user may not see. */
-function listOf<T>({ planned_with, planned_with_count }: Linked, most: number, show: (queue: string) => T): (T | string)[] {
-  const shown = planned_with.slice(0, most);
-  const rest = planned_with_count - shown.length;
-  return [...shown.map((queue) => show(queue)), ...rest > 0 ? [t.otherQueues(formatNumber(rest))] : []];
 }

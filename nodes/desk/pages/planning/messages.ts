@@ -109,7 +109,12 @@ export const t = defineMessages({
   inUse: ['In use:', 'Verwendet:', 'Сейчас:'],
   queueSettings: ['Queue settings', 'Einstellungen der Warteschlange', 'Настройки очереди'],
   recalculate: ['Recalculate', 'Neu berechnen', 'Пересчитать'],
-  plannedWith: ['Planned with', 'Geplant mit', 'В общем плане с'],
+  plannedWith: ['Queues that share its agents', 'Warteschlangen mit denselben Agenten', 'Очередей с общими операторами'],
+  includesInterruptions: [
+    'The handle time is assumed to include interruptions by calls. If an imported one does not, raise it under Assumptions or with an adjustment.',
+    'Die Bearbeitungszeit gilt einschließlich Unterbrechungen durch Anrufe. Fehlen diese im importierten Wert, erhöhen Sie ihn unter Annahmen oder mit einer Anpassung.',
+    'Считается, что время обработки включает прерывания звонками. Если в импортированном значении их нет, увеличьте его в допущениях или поправкой.',
+  ],
   plannedTogether: [
     'This queue shares agents, so its needed and planned agents are its share of a joint plan with:',
     'Diese Warteschlange teilt sich Agenten mit anderen. Benötigte und geplante Agenten sind ihr Anteil an einem gemeinsamen Plan mit:',
@@ -171,6 +176,11 @@ export const definitions = defineMessages({
     'The hours of work in the agents’ shifts. An agent with several queues is divided among them by their needs in each interval.',
     'Die Arbeitsstunden laut Schichten. Agenten mit mehreren Warteschlangen werden in jedem Intervall nach deren Bedarf aufgeteilt.',
     'Рабочие часы по сменам. Время оператора с несколькими очередями делится между ними по потребности в каждом интервале.',
+  ],
+  serviceLevel: [
+    'The service level that the planned agents are expected to reach on the days with shifts.',
+    'Der Servicelevel, den die geplanten Agenten an den Tagen mit Schichten voraussichtlich erreichen.',
+    'Ожидаемый уровень обслуживания при запланированных операторах в дни со сменами.',
   ],
   understaffed: [
     'The agent hours that are missing on days with shifts. A surplus at other times does not reduce them.',

@@ -23,6 +23,7 @@ export const t = defineMessages({
     (first: string, last: string) => `Прогноз с ${first} по ${last} сохранится в нынешнем виде. Для прошедших дней будут показаны этот прогноз и его ошибка. Пока день не начался, его можно опубликовать заново.`,
   ],
   done: ['The forecast was published.', 'Die Prognose wurde veröffentlicht.', 'Прогноз опубликован.'],
+  todayStays: ['Today keeps its earlier one.', 'Für heute bleibt die frühere gültig.', 'На сегодня остаётся прежний прогноз.'],
   doneForAll: [
     (queues: string, skipped: string) => `Queues published: ${queues}. Queues without a forecast: ${skipped}.`,
     (queues: string, skipped: string) => `Veröffentlichte Warteschlangen: ${queues}. Ohne Prognose: ${skipped}.`,
@@ -50,8 +51,9 @@ export function PublishButton({ queue = '', filters, onPublished }: { queue?: st
   async function publish(): Promise<void> {
     const title = queue ? `${action}: ${names.queue(queue)}` : action;
     if (!await confirmAction({ title, text: t.help(formatDate(first), formatDate(last)), action })) return;
-    const { queues, problems } = await rpc('Forecasts/PublishForecast', { queue, date: first, days: countDays(first, last) }, slowRequest());
-    showToast(queue ? t.done : t.doneForAll(formatNumber(queues.length), formatNumber(problems.length)));
+    const { queues, problems, unchanged_today: unchanged } = await rpc('Forecasts/PublishForecast', { queue, date: first, days: countDays(first, last) }, slowRequest());
+    const done = queue ? t.done : t.doneForAll(formatNumber(queues.length), formatNumber(problems.length));
+    showToast(unchanged.length ? `${done} ${t.todayStays}` : done);
     onPublished?.();
   }
   return <Button onClick={() => withErrorToast(publish)}>{action}</Button>;

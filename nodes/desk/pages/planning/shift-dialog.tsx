@@ -2,17 +2,19 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { rpc } from '../api/client.ts';
-import type { AgentStatePeriod, ShiftActivity } from '../api/types.ts';
+import type { AgentStatePeriod } from '../api/types.ts';
 import { locale } from '../i18n.ts';
 import { t as reports } from '../reports/messages.ts';
 import { Button } from '../ui/button.tsx';
+import { formatDate } from '../ui/days.ts';
 import { Dialog, FormDialog } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
-import { Options } from '../ui/field.tsx';
+import { Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
 import { slowRequest } from './filters.tsx';
 import { useMappings } from './import-mappings.ts';
-import { absentFrom, editedActivities, shiftRows, withStart, type EditedActivity } from './shift-edits.ts';
+import { dayLabel } from './intervals.ts';
+import { absentFrom, editedActivities, isSameShift, likeliestShift, shiftRows, startDates, withStart, type DatedShift, type EditedActivity } from './shift-edits.ts';
 import { activityLabel, commonActivities, deviationLabels, t } from './shift-messages.ts';
 import { Timeline, TimelineAxis, formatSpan, nowOn } from './timeline.tsx';
 import { axisOf, deviationsOf, spanOf, spansOf, type TimelineRow } from './timeline-rows.ts';
@@ -25,14 +27,18 @@ interface ShiftDialogProps {
   title: string;
   row: TimelineRow;
   states: readonly AgentStatePeriod[] | undefined;
-  /** The shift that the user may change. It has no activities if it is new. */
-  shift?: { date: string, activities: readonly ShiftActivity[] };
+  /** The shifts that the user may change: that of the row's day, after a night shift that ends on it. */
+  shifts?: readonly DatedShift[];
   onClose: (hasChanged?: boolean) => void;
 }
 
-export function ShiftDialog({ shift, ...props }: ShiftDialogProps): VNode {
-  const { title, row, onClose } = props;
-  if (shift) return <ShiftForm {...props} shift={shift} />;
+type ShiftFormProps = ShiftDialogProps & { shift: DatedShift, onChoose: (date: string) => void };
+
+export function ShiftDialog(props: ShiftDialogProps): VNode {
+  const { title, row, shifts = [], onClose } = props;
+  const [date, setDate] = useState(() => likeliestShift(shifts, row.date, nowOn(row.date))?.date);
+  const shift = shifts.find((it) => it.date === date);
+  if (shift) return <ShiftForm key={date} {...props} shift={shift} onChoose={setDate} />;
   return (
     <Dialog title={title} wide onClose={() => onClose()}>
       <div class="stack">
@@ -60,8 +66,8 @@ function Day({ row, states }: ShiftDialogProps): VNode {
   );
 }
 
-function ShiftForm(props: Required<ShiftDialogProps>): VNode {
-  const { title, row: { agent }, shift: { date, activities: stored }, onClose } = props;
+function ShiftForm(props: ShiftFormProps): VNode {
+  const { title, row: { agent }, shifts = [], shift: { date, activities: stored }, onChoose, onClose } = props;
   const [rows, setRows] = useState(() => editedActivities(stored));
   const [sickFrom, setSickFrom] = useState(rows[0]?.start ?? '');
   const [error, setError] = useState<string>();
@@ -71,12 +77,19 @@ function ShiftForm(props: Required<ShiftDialogProps>): VNode {
   const options = [...new Set(names)].map((name) => [name, activityLabel(name)] as const);
   const isWork = (name: string): boolean => name === 'work' || mapped.some((it) => it.name === name && it.kind === 'work');
   const change = (index: number, row: EditedActivity): void => setRows(rows.map((it, at) => (at === index ? row : it)));
+  const days = startDates(date, rows);
   const added = rows.length ? { activity: commonActivities.break, start: '', end: '', isWork: false } : { activity: 'work', start: '09:00', end: '17:00', isWork: true };
 
   async function save(): Promise<void> {
     if (isSaving) return;
     setSaving(true);
     try {
+      const current = await rpc('Shifts/ListShifts', { agent, date, days: 1 }, slowRequest());
+      if (!isSameShift(current.shifts, stored)) {
+        onClose(true);
+        showToast(t.changedMeanwhile);
+        return;
+      }
       await rpc('Shifts/ImportShifts', { agent, date, shifts: shiftRows(agent, date, rows, stored) }, slowRequest());
       onClose(true);
       showToast(t.shiftSaved);
@@ -89,11 +102,12 @@ function ShiftForm(props: Required<ShiftDialogProps>): VNode {
   return (
     <FormDialog title={title} action={common.save} wide error={error} isSaving={isSaving} onClose={() => isSaving || onClose()} onSubmit={save}>
       <Day {...props} />
+      {shifts.length > 1 && <SelectField label={t.shiftThatStarts} value={date} options={shifts.map((it) => [it.date, formatDate(it.date)] as const)} onChange={onChoose} />}
       <fieldset class="shift-rows">
         <legend>{t.planned}</legend>
         {rows.map((row, index) => (
           <div key={index} role="group" aria-label={`${index + 1}. ${activityLabel(row.activity)}`}>
-            <span class="muted">{index + 1}</span>
+            <span class="muted">{dayLabel(days[index] ?? date)}</span>
             <select aria-label={reports.activity} value={row.activity} onChange={({ currentTarget: { value } }) => change(index, { ...row, activity: value, isWork: isWork(value) })}>
               <Options options={options} />
             </select>

@@ -1,6 +1,7 @@
 // The rows in which a planner edits one shift. Work is one row with its breaks within it, so that moving a break changes only that break.
 import type { Request } from '../api/client.ts';
 import type { ShiftActivity, ShiftRow } from '../api/types.ts';
+import { addDays } from '../ui/days.ts';
 import { DAY_MINUTES, clockOf, kindOf, localTime, minutesOf, type Span } from './timeline-rows.ts';
 
 export interface EditedActivity {
@@ -11,8 +12,25 @@ export interface EditedActivity {
   isWork: boolean;
 }
 
+/** The shift that starts on a day. It has no activities if it is new. */
+export interface DatedShift {
+  date: string;
+  activities: readonly ShiftActivity[];
+}
+
 const clockMinutes = (clock: string): number => Number(clock.slice(0, 2)) * 60 + Number(clock.slice(3, 5));
 const lengthOf = ({ start, end }: EditedActivity): number => (clockMinutes(end) - clockMinutes(start) + DAY_MINUTES) % DAY_MINUTES || DAY_MINUTES;
+
+/** Returns the shift that is running at the minute `now` of `date`, or else the last one that exists. */
+export function likeliestShift(shifts: readonly DatedShift[], date: string, now: number): DatedShift | undefined {
+  const isRunning = ({ activities }: DatedShift): boolean => activities.some((it) => minutesOf(it.start, date) <= now) && activities.some((it) => now < minutesOf(it.end, date));
+  return shifts.find(isRunning) ?? shifts.findLast((it) => it.activities.length > 0) ?? shifts[0];
+}
+
+export function isSameShift(one: readonly ShiftActivity[], other: readonly ShiftActivity[]): boolean {
+  const [left, right] = [one, other].map((shift) => JSON.stringify(shift.map(({ start, end, activity }) => [start, end, activity])));
+  return left === right;
+}
 
 export function editedActivities(shift: readonly ShiftActivity[]): EditedActivity[] {
   const rows: EditedActivity[] = [];
@@ -42,6 +60,11 @@ function spansOf(rows: readonly EditedActivity[]): Span[] {
     const from = clockMinutes(row.start) + (index && middle - clockMinutes(row.start) > DAY_MINUTES / 2 ? DAY_MINUTES : 0);
     return { from, until: from + lengthOf(row) };
   });
+}
+
+/** Returns the day on which each row starts. */
+export function startDates(date: string, rows: readonly EditedActivity[]): string[] {
+  return spansOf(rows).map(({ from }) => addDays(date, Number(from >= DAY_MINUTES)));
 }
 
 /** Replaces the rest of the shift with an absence. */

@@ -36,6 +36,17 @@ export const t = defineMessages({
   addActivity: ['Add activity', 'Aktivität hinzufügen', 'Добавить активность'],
   sickFrom: ['Sick from', 'Krank ab', 'Болеет с'],
   markSick: ['Mark as sick', 'Krank melden', 'Отметить больничный'],
+  shiftThatStarts: ['Shift that starts on', 'Schicht mit Beginn am', 'Смена с началом'],
+  changedMeanwhile: [
+    'Your change was not saved, because somebody else has just changed this shift. Open it again.',
+    'Ihre Änderung wurde nicht gespeichert, weil jemand diese Schicht gerade geändert hat. Öffnen Sie sie erneut.',
+    'Изменение не сохранено: эту смену только что изменил кто-то другой. Откройте её снова.',
+  ],
+  deleteNeedsNoTeam: [
+    'Shifts can be deleted for one agent or for all, but not for a team.',
+    'Schichten lassen sich für einen oder für alle Agenten löschen, aber nicht für ein Team.',
+    'Смены можно удалить для одного оператора или для всех, но не для команды.',
+  ],
   shiftSaved: ['The shift was saved.', 'Die Schicht wurde gespeichert.', 'Смена сохранена.'],
   activities: ['Activities', 'Aktivitäten', 'Активности'],
   mapActivities: ['What activities mean', 'Bedeutung der Aktivitäten', 'Что означают активности'],

@@ -93,8 +93,11 @@ function TimelineTab({ isAdherence }: { isAdherence: boolean }): VNode {
       {loaded.data && loaded.isLoading && <p class="muted" role="status">{common.loading}</p>}
       {isAdherence && <p class="muted">{t.adherenceHelp}</p>}
       {/* The request cannot select a team, so it would delete more than a team's table shows. */}
-      {!isAdherence && can(session, 'Shifts/DeleteShifts') && !selection.team && Boolean(loaded.data?.shifts.length) && (
-        <div class="buttons"><Button icon="trash" variant="danger" onClick={() => withErrorToast(deleteShifts)}>{t.deleteShifts}</Button></div>
+      {!isAdherence && can(session, 'Shifts/DeleteShifts') && Boolean(loaded.data?.shifts.length) && (
+        <div class="buttons">
+          <Button icon="trash" variant="danger" disabled={Boolean(selection.team)} onClick={() => withErrorToast(deleteShifts)}>{t.deleteShifts}</Button>
+          {selection.team && <span class="muted">{t.deleteNeedsNoTeam}</span>}
+        </div>
       )}
     </section>
   );
@@ -131,11 +134,10 @@ function TimelineTable({ loaded, selection, isAdherence, onChange }: TimelineTab
   const axis = axisOf(page.flatMap((row) => spansOf(row, states.data?.get(rowKey(row)))));
 
   async function open(row: TimelineRow): Promise<void> {
-    // A day on which no shift starts may have the end of a night shift.
-    const date = row.activities.at(-1)?.date ?? row.date;
-    const shift = can(session, 'Shifts/ImportShifts') ? { date, activities: loaded.shifts.filter((it) => it.agent === row.agent && it.date === date) } : undefined;
-    const title = `${names.agent(row.agent)}, ${formatDate(shift?.date ?? row.date)}`;
-    if (await showDialog<boolean>((close) => <ShiftDialog title={title} row={row} states={states.data?.get(rowKey(row))} shift={shift} onClose={close} />)) {
+    const dates = [...new Set([...row.activities.map((it) => it.date), row.date])];
+    const shifts = dates.map((date) => ({ date, activities: loaded.shifts.filter((it) => it.agent === row.agent && it.date === date) }));
+    const props = { title: `${names.agent(row.agent)}, ${formatDate(row.date)}`, row, states: states.data?.get(rowKey(row)), shifts: can(session, 'Shifts/ImportShifts') ? shifts : [] };
+    if (await showDialog<boolean>((close) => <ShiftDialog {...props} onClose={close} />)) {
       await withErrorToast(() => onChange(row.agent));
     }
   }

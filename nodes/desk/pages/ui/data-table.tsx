@@ -77,7 +77,7 @@ export function sortRows<Row>(rows: readonly Row[], value: (row: Row) => string 
   const keyed = rows.map((row) => ({ row, value: value(row), key: rowKey(row) }));
   keyed.sort((left, right) => {
     const order = typeof left.value === 'number' && typeof right.value === 'number' ? left.value - right.value : collator.compare(String(left.value), String(right.value));
-    return (descending ? -order : order) || (left.key < right.key ? -1 : 1);
+    return (descending ? -order : order) || collator.compare(left.key, right.key);
   });
   return keyed.map(({ row }) => row);
 }

@@ -16,6 +16,7 @@ mod shift_rows;
 #[cfg(test)]
 mod tests;
 mod time_syntax;
+mod unread_text;
 
 use std::collections::BTreeMap;
 
@@ -42,6 +43,8 @@ pub struct ReadOptions {
     pub rows_are_calls: bool,
     /// The queue of a history file that does not name several.
     pub queue: String,
+    /// Without `queue`, the queue of a history file that names none.
+    pub default_queue: String,
 }
 
 /// The meaning that a user has given to a column.

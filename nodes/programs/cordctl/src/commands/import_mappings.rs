@@ -134,6 +134,7 @@ pub(super) fn read_options(mapping: &FileMapping, queue: &str) -> ReadOptions {
         time_zone: mapping.time_zone.clone(),
         rows_are_calls: mapping.rows_are_calls,
         queue: queue.to_owned(),
+        default_queue: String::new(),
     }
 }
 

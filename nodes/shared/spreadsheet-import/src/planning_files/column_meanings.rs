@@ -39,6 +39,8 @@ pub(super) struct FileFormat {
     pub(super) headers: &'static [(Column, &'static str)],
     /// What a column's header must not mention unless the user has decided what it means.
     pub(super) decisive_words: &'static str,
+    /// The same for the whole text of any of its cells.
+    pub(super) decisive_values: &'static str,
     /// What causes a warning if the header of an ignored column mentions it.
     pub(super) doubtful_words: &'static str,
     /// In a grid, the meanings of the first column and of the days' cells.
@@ -47,8 +49,10 @@ pub(super) struct FileFormat {
     pub(super) description: &'static str,
 }
 
-const TIME_ZONE: (Column, &str) =
-    (Column::TimeZone, "time zone,tz,time zone name,utc offset,zeitzone,часовой пояс");
+const TIME_ZONE: (Column, &str) = (
+    Column::TimeZone,
+    "time zone,tz,time zone name,utc offset,gmt offset,gmt,zeitzone,часовой пояс",
+);
 
 pub(super) const HISTORY: FileFormat = FileFormat {
     headers: &[
@@ -67,7 +71,8 @@ pub(super) const HISTORY: FileFormat = FileFormat {
         TIME_ZONE,
         (
             Column::Calls,
-            "calls,calls offered,offered calls,offered,contacts offered,incoming contact volume,\
+            "calls offered,offered calls,offered,contacts offered,offer,angeboten,\
+             angebotene anrufe,calls,incoming contact volume,\
              contacts queued,contacts incoming,incoming calls,inbound calls,calls received,\
              call volume,call count,number of calls,total calls,volume,contacts,chats,emails,\
              anrufe,appels,llamadas,звонки,вызовы",
@@ -85,11 +90,12 @@ pub(super) const HISTORY: FileFormat = FileFormat {
         (Column::Queue, "queue,queue name,warteschlange,cola,очередь"),
         (Column::MediaType, "media type,channel type,channel,kanal,канал"),
         (Column::Breakdown, "language,skill set,skill,skills,sprache,язык"),
-        (Column::IntervalLength, "interval duration,interval length"),
+        (Column::IntervalLength, "interval duration,interval length,time interval"),
         (Column::CallId, "call id,contact id,conversation id,interaction id,unique id"),
     ],
     decisive_words: "timezone zeitzone mediatype",
-    doubtful_words: "direction channel media offset",
+    decisive_values: "am pm",
+    doubtful_words: "direction channel media offset utc",
     grid: [Column::Start, Column::Calls],
     description: "start and calls, and optionally queue and aht_seconds",
 };
@@ -129,9 +135,11 @@ pub(super) const SHIFTS: FileFormat = FileFormat {
         ),
         (Column::Exception, "exception,exception code,time off reason,absence,abwesenheit"),
     ],
-    decisive_words: "timezone zeitzone exception absence abwesenheit timeoff",
-    doubtful_words: "status break lunch pause leave absent sick cancel approv label queue channel \
-                     media offset",
+    decisive_words: "timezone zeitzone exception absence absent abwesenheit timeoff vacation holiday \
+                     leave sickness sick pto urlaub krank",
+    decisive_values: "am pm vacation holiday leave pto sick training meeting coaching lunch break \
+                      urlaub krank schulung",
+    doubtful_words: "status break lunch meal pause cancel approv label queue channel media offset",
     grid: [Column::Agent, Column::Start],
     description: "agent, start and end, and optionally date and activity",
 };

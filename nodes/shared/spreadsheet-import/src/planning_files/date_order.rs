@@ -127,7 +127,8 @@ impl TimeReader {
     }
 
     fn zone<'z>(&'z self, row: &DataRow<'z>) -> &'z str {
-        row.cell(Column::TimeZone).map_or(&self.zone, |cell| cell.text)
+        let of_file = if row.zone.is_empty() { &self.zone } else { row.zone };
+        row.cell(Column::TimeZone).map_or(of_file, |cell| cell.text)
     }
 
     /// Reads a time, and takes its date from `date_column` unless it has its own.

@@ -1,6 +1,6 @@
 //! Reads the intervals of a history file.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use serde::Serialize;
 
@@ -9,7 +9,7 @@ use super::{
     column_meanings::{Column, HISTORY},
     date_order::{ImportTime, TimeReader},
     number_syntax::{NumberReader, parse_duration},
-    sheet_columns::{DataRow, data_rows},
+    sheet_columns::{DataRow, data_rows, quote},
     time_syntax::{DAY, HOUR, stored_duration},
 };
 use crate::{ImportFile, spreadsheet_table::SpreadsheetCell};
@@ -78,7 +78,12 @@ pub fn read_history(
     let mut lengths = BTreeSet::new();
     let mut has_time_of_day = false;
 
+    let is_subtotal = subtotals(&rows);
     for row in &rows {
+        if is_subtotal(row) {
+            findings.add(row, "skipped as a total of the other rows of its interval");
+            continue;
+        }
         let is_call = options.rows_are_calls
             || !row.has_column(Column::Calls) && row.has_column(Column::CallId);
         let mut start = read_start(row, &times)?;
@@ -127,8 +132,9 @@ pub fn read_history(
     warnings.extend(findings.into_lines());
     let interval_minutes = lengths.first().copied().filter(|_| lengths.len() == 1).unwrap_or(0);
     let mut intervals = sums.intervals;
-    let (queue, queue_count) = assign_queues(&mut intervals, &options.queue)
-        .map_err(|why| format!("{}: {why}", file.name))?;
+    let chosen = choose_queue(&rows, options, &mut warnings);
+    let (queue, queue_count) =
+        assign_queues(&mut intervals, chosen).map_err(|why| format!("{}: {why}", file.name))?;
     Ok(HistoryFile { queue, queue_count, interval_minutes, intervals, warnings })
 }
 
@@ -167,6 +173,40 @@ impl<'a> IntervalSums<'a> {
     }
 }
 
+/// Returns a test for rows such as that of the language "All". Such a row counts if it is alone.
+fn subtotals<'a>(rows: &[DataRow<'a>]) -> impl Fn(&DataRow<'a>) -> bool + use<'a> {
+    let interval = |row: &DataRow<'a>| {
+        [Column::Queue, Column::MediaType, Column::Date, Column::Start].map(|it| row.text(it))
+    };
+    let parts = rows.iter().filter(|row| row.has_column(Column::Breakdown) && !row.is_subtotal());
+    let divided: HashSet<[&str; 4]> = parts.map(interval).collect();
+    move |row| row.is_subtotal() && divided.contains(&interval(row))
+}
+
+/// Returns the queue for a file that does not name several, and warns if the file suggests another.
+fn choose_queue<'o>(
+    rows: &[DataRow<'_>],
+    options: &'o ReadOptions,
+    warnings: &mut Vec<String>,
+) -> &'o str {
+    let mut names = rows.iter().map(|row| row.text(Column::Queue)).filter(|it| !it.is_empty());
+    let Some(named) = names.next() else {
+        if rows.iter().any(|row| row.location != rows[0].location) {
+            warnings.push("the rows of all sheets go to one queue".to_owned());
+        }
+        return if options.queue.is_empty() { &options.default_queue } else { &options.queue };
+    };
+
+    let chosen = options.queue.as_str();
+    if !chosen.is_empty() && !named.eq_ignore_ascii_case(chosen) && names.all(|it| it == named) {
+        warnings.push(format!(
+            "the file names the queue {}, but its rows go to the chosen queue {chosen}",
+            quote(named)
+        ));
+    }
+    chosen
+}
+
 /// Returns the queue of the whole file, or names the queue in each interval. Also counts the file's
 /// queues.
 fn assign_queues(
@@ -203,14 +243,15 @@ fn read_count(
     sum.map_err(|why| row.cell_error(column, why))
 }
 
-/// Returns the minutes of a length such as `15` or `30mins`, or 0 if the row states none.
+/// Returns the minutes of a length such as `15`, `30mins` or `00:15`, or 0 if the row states none.
 fn read_minutes(row: &DataRow<'_>) -> Result<u32, String> {
     let text = row.text(Column::IntervalLength).to_lowercase();
     if text.contains("da") || text == "1440" {
         let why = "is too long; export intervals of up to an hour, not daily totals";
         return Err(row.cell_error(Column::IntervalLength, why));
     }
-    let minutes = text.split('m').next().and_then(|number| number.trim().parse().ok());
+    let text = text.strip_prefix("00:").unwrap_or(&text);
+    let minutes = text.split(['m', ':']).next().and_then(|number| number.trim().parse().ok());
     Ok(minutes.filter(|it| [5, 10, 15, 20, 30, 60].contains(it)).unwrap_or(0))
 }
 

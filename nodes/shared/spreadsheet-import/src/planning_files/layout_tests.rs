@@ -136,7 +136,9 @@ fn mapping_reads_unknown_headers_and_files_without_any() {
 #[test]
 fn column_that_could_change_the_meaning_is_never_ignored_silently() {
     let text = |header| format!("agent,start,end,{header}\nanna,2027-01-14 09:00,17:00,x");
-    for header in ["Agent time zone", "Absence type", "Schedule exception"] {
+    for header in
+        ["Agent time zone", "Absence type", "Schedule exception", "Vacation", "PTO", "Sick"]
+    {
         let error = read_shifts(&file(text(header)), &of_queue()).expect_err(header);
         assert!(error.message.contains("could change what the rows mean"), "{error:?}");
         assert_eq!(shifts(&text(header), &mapped(&format!("{header}=ignore"))).len(), 1);
@@ -152,4 +154,76 @@ fn column_that_could_change_the_meaning_is_never_ignored_silently() {
         let error = read_shifts(&file(text("x")), &mapped(columns)).expect_err(columns);
         assert!(error.message.contains(words), "{error:?}");
     }
+}
+
+#[test]
+fn values_of_an_unknown_column_can_stop_an_import() {
+    let text = |column: &str| {
+        let (header, value) = column.split_once('=').expect("a pair");
+        format!("agent,start,end,calls,{header}\nanna,2027-01-14 09:00,17:00,1,{value}")
+    };
+    for column in ["Code=Vacation", "Segment= training", "Half=PM"] {
+        let error = read_shifts(&file(text(column)), &of_queue()).expect_err(column);
+        assert!(error.message.contains("could change what the rows mean"), "{error:?}");
+    }
+    assert!(read_history(&file(text("AM/PM=PM")), &of_queue()).is_err());
+    for column in ["Sick=no", "Laptop=x", "Note=training starts next week"] {
+        assert_eq!(shifts(&text(column), &of_queue()).len(), 1, "{column}");
+    }
+}
+
+#[test]
+fn time_zone_in_a_title_or_a_note_is_used_or_has_a_warning() {
+    let table = "start,calls\n2026-05-04 09:00,1";
+    let read = |text: String, options: &ReadOptions| {
+        let read = read_history(&file(text), options).expect("an interval");
+        (read.intervals[0].start.clone(), read.warnings.join("\n"))
+    };
+    for text in [
+        format!("Time zone: America/New_York\n{table}"),
+        format!("Report,Queues\nTime zone,America/New_York\n{table}"),
+        format!("{table}\nAll times are in America/New_York."),
+    ] {
+        assert_eq!(read(text.clone(), &of_queue()).0, "2026-05-04 09:00:00[America/New_York]");
+        let chosen = ReadOptions { time_zone: "Asia/Manila".into(), ..of_queue() };
+        assert_eq!(read(text, &chosen).0, "2026-05-04 09:00:00[Asia/Manila]");
+    }
+
+    for title in ["All times EST", "Times in UTC+8", "Pacific Time", "Europe/Rome and Asia/Manila"]
+    {
+        let (start, warnings) = read(format!("{title}\n{table}"), &of_queue());
+        assert!(start.ends_with(":00") && warnings.contains("name a time zone"), "{title}");
+    }
+    assert_eq!(read(format!("Central Europe support, das ist alles\n{table}"), &of_queue()).1, "");
+}
+
+#[test]
+fn subtotals_are_not_added_to_their_parts() {
+    let text = "Queue,Date,Time,Language,Calls
+                q,2026-05-04,09:00,DE,10\nq,2026-05-04,09:00,EN,10\nq,2026-05-04,09:00,All,20
+                q,2026-05-04,09:30,Total,7\nq,2026-05-04,09:30,DE,7
+                q,2026-05-04,10:00,All,5\nq Total,,,,32";
+    let calls = ["09:00:00|20", "09:30:00|7", "10:00:00|5"];
+    assert_eq!(history(text, &of_queue()), calls.map(|it| format!("||2026-05-04 {it}|0")));
+}
+
+#[test]
+fn queue_in_the_file_wins_over_a_default_and_warns_about_a_choice() {
+    let named = "queue,start,calls,offered\nsales,2026-05-04 09:00,9,10";
+    let default = ReadOptions { default_queue: "q".into(), ..ReadOptions::default() };
+    assert_eq!(history(named, &default), ["sales||2026-05-04 09:00:00|10|0"]);
+    let unnamed = read_history(&file("start,calls\n2026-05-04 09:00,1"), &default);
+    assert_eq!(unnamed.expect("an interval").queue, "q");
+
+    let chosen = read_history(&file(named), &of_queue()).expect("an interval");
+    assert!(
+        chosen.warnings.iter().any(|it| it.contains("names the queue \"sales\"")),
+        "{chosen:?}"
+    );
+}
+
+#[test]
+fn error_names_the_column_that_is_missing() {
+    let error = read_history(&file("Datum;Uhrzeit;Eingang\n04.05.2026;09:00;7"), &of_queue());
+    assert!(error.expect_err("no calls").message.contains("no known column for the offered calls"));
 }

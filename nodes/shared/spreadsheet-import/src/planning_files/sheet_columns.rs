@@ -10,13 +10,12 @@ use super::{
     ReadOptions, RowWarnings,
     column_meanings::{Column, FileFormat},
     sheet_layout::{Header, LayoutFinder, SheetLayout, column_key, is_comment, words},
-    time_syntax,
+    time_syntax, unread_text,
 };
 use crate::{
     FileContent, ImportFile,
     column_headers::normalize_header,
     column_mapping::column_letters,
-    list_examples,
     spreadsheet_table::{SpreadsheetCell, SpreadsheetRow, SpreadsheetTable, too_large_message},
 };
 
@@ -28,14 +27,12 @@ const QUOTED_CHARS_MAX: usize = 60;
 const TOTAL_LABELS: &str = "total totals grandtotal subtotal sum summary average summe gesamt \
     gesamtsumme gesamtergebnis ergebnis totalgeneral itogo vsego";
 
-/// Words in the header of a time that suggest a time zone.
-const ZONE_WORDS: &str = "est edt et cst cdt ct mst mdt pst pdt pt cet cest mez mesz bst ist msk \
-    aest eastern central mountain pacific america europe asia africa australia";
-
 /// A row below a header, or one day of it in a grid.
 #[derive(Clone)]
 pub(super) struct DataRow<'a> {
     pub(super) location: &'a str,
+    /// The time zone that the sheet's title names, if any.
+    pub(super) zone: &'a str,
     headers: Rc<[Header]>,
     row: SpreadsheetRow<'a>,
     /// In a grid, the day's header and the row's cell below it.
@@ -54,7 +51,7 @@ struct RowCollector<'a, 'f> {
     format: &'f FileFormat,
     rows: Vec<DataRow<'a>>,
     warnings: Vec<String>,
-    skipped: RowWarnings<'a>,
+    findings: RowWarnings<'a>,
 }
 
 /// Returns the data rows of all sheets that have the format's columns, and the warnings.
@@ -69,13 +66,16 @@ pub(super) fn data_rows<'a>(
     let finder = LayoutFinder::new(format, options)?;
     let warnings = content.warnings.clone();
     let mut all =
-        RowCollector { format, rows: Vec::new(), warnings, skipped: RowWarnings::default() };
+        RowCollector { format, rows: Vec::new(), warnings, findings: RowWarnings::default() };
     let mut read_columns = BTreeSet::new();
+    let mut lacking = None;
 
     for table in content.tables.iter().filter(|table| table.row_count() > 0) {
         let location = table.location.as_str();
         let layout = finder.find(table);
-        if !finder.is_complete(&layout.headers) {
+        if let Some(missing) = finder.missing(&layout.headers) {
+            let is_partly_known = layout.headers.iter().any(|it| it.column != Column::Ignore);
+            lacking = lacking.or(is_partly_known.then_some(missing));
             all.warnings
                 .push(format!("{location}: skipped, because it lacks the required columns"));
             continue;
@@ -84,19 +84,20 @@ pub(super) fn data_rows<'a>(
             return Err(format!("{location}: {why}"));
         }
         read_columns.extend(layout.headers.iter().map(|header| column_key(&header.text)));
-        all.check_ignored_columns(table, &layout)?;
-        if options.time_zone.is_empty() {
-            all.check_zones_in_headers(location, &layout.headers);
-        }
-        all.add_rows(table, layout)?;
+        unread_text::check_columns(format, table, &layout, &mut all.warnings)?;
+        let zone = match options.time_zone.is_empty() {
+            true => unread_text::stated_zone(table, &layout, &mut all.warnings),
+            false => "",
+        };
+        all.add_rows(table, layout, zone)?;
     }
 
     let name = &file.name;
     if all.rows.is_empty() {
-        let lacks = if read_columns.is_empty() {
-            "no known header row"
-        } else {
-            "no rows below its header"
+        let lacks = match lacking {
+            _ if !read_columns.is_empty() => "no rows below its header".to_owned(),
+            Some(missing) => format!("no known column for {missing}"),
+            None => "no known header row".to_owned(),
         };
         let columns = format.description;
         return Err(format!(
@@ -110,74 +111,16 @@ pub(super) fn data_rows<'a>(
             "{name}: the file lacks the mapped column {column}; change the mapping"
         ));
     }
-    all.warnings.extend(all.skipped.into_lines());
+    all.warnings.extend(all.findings.into_lines());
     Ok((all.rows, all.warnings))
 }
 
 impl<'a> RowCollector<'a, '_> {
-    fn check_ignored_columns(
-        &mut self,
-        table: &SpreadsheetTable,
-        layout: &SheetLayout<'_>,
-    ) -> Result<(), String> {
-        let location = &table.location;
-        let read = BTreeSet::from_iter(layout.headers.iter().map(|header| header.index));
-        let cells = (layout.body..table.row_count()).flat_map(|at| table.row(at).cells());
-        let filled =
-            BTreeSet::from_iter(cells.map(|(index, _)| index).filter(|it| !read.contains(it)));
-
-        let mut ignored = Vec::new();
-        let mut doubtful = Vec::new();
-        for (index, title) in layout.titles().filter(|(index, _)| !read.contains(index)) {
-            let name = normalize_header(title);
-            let mentions = |words: &str| {
-                filled.contains(&index) && words.split(' ').any(|word| name.contains(word))
-            };
-            if mentions(self.format.decisive_words) {
-                return Err(format!(
-                    "{location}: column {} could change what the rows mean; map it, or choose to ignore it",
-                    quote(title)
-                ));
-            }
-            let list =
-                if mentions(self.format.doubtful_words) { &mut doubtful } else { &mut ignored };
-            list.push(quote(title));
-        }
-        if layout.header_row.is_none() {
-            ignored.extend(filled.into_iter().map(column_letters));
-        }
-
-        if !ignored.is_empty() {
-            self.warnings.push(format!("{location}: ignored columns: {}", list_examples(ignored)));
-        }
-        if !doubtful.is_empty() {
-            self.warnings.push(format!(
-                "{location}: these columns are not read, so check that they do not change what the rows \
-                 mean: {}",
-                doubtful.join(", ")
-            ));
-        }
-        Ok(())
-    }
-
-    fn check_zones_in_headers(&mut self, location: &str, headers: &[Header]) {
-        let is_time =
-            |it: &&Header| [Column::Date, Column::Start, Column::End].contains(&it.column);
-        let has_zone = |it: &&Header| {
-            ZONE_WORDS.split_whitespace().any(|zone| it.words.iter().any(|word| word == zone))
-        };
-        if let Some(header) = headers.iter().filter(is_time).find(has_zone) {
-            self.warnings.push(format!(
-                "{location}: the time zone in the header {} is not read; choose the file's time zone",
-                quote(&header.text)
-            ));
-        }
-    }
-
     fn add_rows(
         &mut self,
         table: &'a SpreadsheetTable,
         layout: SheetLayout<'a>,
+        zone: &'a str,
     ) -> Result<(), String> {
         let location = table.location.as_str();
         let SheetLayout { header_row, body, headers, .. } = layout;
@@ -214,14 +157,17 @@ impl<'a> RowCollector<'a, '_> {
             if header_row.is_some_and(|header| row.cells().eq(header.cells())) || is_comment(row) {
                 continue;
             }
-            let row = DataRow { location, headers: Rc::clone(&headers), row, day: None };
+            let row = DataRow { location, zone, headers: Rc::clone(&headers), row, day: None };
             row.check_quotes()?;
             if row.is_total() {
-                self.skipped.add(&row, "skipped as a total");
+                self.findings.add(&row, "skipped as a total");
             } else if row.is_note() {
-                self.skipped.add(&row, "skipped as a note");
+                self.findings.add(&row, "skipped as a note");
             } else {
                 row.check_width(width)?;
+                if row.has_column(Column::TimeZone) && row.cell(Column::TimeZone).is_none() {
+                    self.findings.add(&row, "the time zone is empty, so that of the file applies");
+                }
                 self.add_row(&row, &dates)?;
             }
         }
@@ -275,6 +221,12 @@ impl<'a> DataRow<'a> {
         headers.map(|it| cell_at(self.row, it.index).map_or("", |cell| cell.text)).collect()
     }
 
+    /// Returns true if the breakdown says that the row sums up others of its interval.
+    pub(super) fn is_subtotal(&self) -> bool {
+        let is_all = |text: &str| ["all", "alle"].iter().any(|it| it.eq_ignore_ascii_case(text));
+        self.cells(Column::Breakdown).any(|cell| is_all(cell.text) || is_total_label(cell.text))
+    }
+
     pub(super) fn text(&self, column: Column) -> &'a str {
         self.cell(column).map_or("", |cell| cell.text)
     }
@@ -307,13 +259,14 @@ impl<'a> DataRow<'a> {
 
     /// A row with a valid start is data even if it has such a label, because Sum is also a name.
     fn is_total(&self) -> bool {
-        let is_label = |text: &str| {
-            text.contains(char::is_alphabetic) && {
-                let text = normalize_header(text);
-                TOTAL_LABELS.split(' ').any(|label| label == text)
-            }
-        };
         let is_time = |column| self.cell(column).map(|cell| time_syntax::parse(cell).is_some());
+        // A pivot table calls the subtotal of Sales "Sales Total".
+        let is_label = |text: &str| {
+            is_total_label(text)
+                || text.trim().rsplit_once(' ').is_some_and(|it| is_total_label(it.1))
+                    && self.cell(Column::Start).is_none()
+                    && self.cell(Column::Date).is_none()
+        };
         self.row.cells().any(|(_, cell)| is_label(cell.text))
             && (is_time(Column::Start) != Some(true) || is_time(Column::Date) == Some(false))
     }
@@ -354,6 +307,13 @@ impl<'a> DataRow<'a> {
 
 pub(super) fn cell_at(row: SpreadsheetRow<'_>, index: usize) -> Option<SpreadsheetCell<'_>> {
     unquoted(row.cells().find(|(at, _)| *at == index)?.1)
+}
+
+fn is_total_label(text: &str) -> bool {
+    text.contains(char::is_alphabetic) && {
+        let text = normalize_header(text);
+        TOTAL_LABELS.split(' ').any(|label| label == text)
+    }
 }
 
 fn unquoted(cell: SpreadsheetCell<'_>) -> Option<SpreadsheetCell<'_>> {

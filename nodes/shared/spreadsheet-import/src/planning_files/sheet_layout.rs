@@ -119,15 +119,21 @@ impl<'f> LayoutFinder<'f> {
 
     /// Returns true if these columns are enough to read a sheet.
     pub(super) fn is_complete(&self, headers: &[Header]) -> bool {
+        self.missing(headers).is_none()
+    }
+
+    /// Names what these columns lack to read a sheet.
+    pub(super) fn missing(&self, headers: &[Header]) -> Option<&'static str> {
         let has = |column| headers.iter().any(|header| header.column == column);
         let has_start = has(Column::Start) || has(Column::Date) || has(Column::Time);
-        if self.format.is_history() {
+        let required = if self.format.is_history() {
             let has_calls = has(Column::Calls) || has(Column::CallId) || has(Column::Day);
-            has_start && (has_calls || self.rows_are_calls)
+            [("the start", has_start), ("the offered calls", has_calls || self.rows_are_calls)]
         } else {
             let has_agent = has(Column::Agent) || has(Column::FirstName) && has(Column::LastName);
-            has_agent && (has_start || has(Column::Day))
-        }
+            [("the agent", has_agent), ("the start", has_start || has(Column::Day))]
+        };
+        required.into_iter().find(|(_, is_present)| !is_present).map(|(name, _)| name)
     }
 
     fn is_header(&self, row: SpreadsheetRow<'_>) -> bool {

@@ -9,11 +9,9 @@ use super::{
     night_shifts::{self, ClockPeriod},
     sheet_columns::{DataRow, data_rows},
     time_syntax::DAY,
+    unread_text::is_negation,
 };
 use crate::{ImportFile, spreadsheet_table::CellKind};
-
-/// What a column of exceptions has in a row without one.
-const NO_EXCEPTION: [&str; 8] = ["", "-", "0", "no", "none", "false", "nein", "n/a"];
 
 /// The contents of a shift file.
 #[derive(Debug, Serialize)]
@@ -54,7 +52,7 @@ pub fn read_shifts(
     for row in &rows {
         let [agent, agent_alternative] = agent_names(row)?;
         let mut activity = name(row, Column::Exception)?;
-        if NO_EXCEPTION.iter().any(|none| none.eq_ignore_ascii_case(&activity)) {
+        if is_negation(&activity) {
             activity = name(row, Column::Activity)?;
         }
 

@@ -15,8 +15,14 @@ const BUILT_IN: [(ActivityKind, &str); 4] = [
          call,calls,voice,inbound,chat,sms,email,e-mail,arbeit,schicht,dienst,telefon,работа,смена,линия",
     ),
     (ActivityKind::OtherWork, "training,meeting,coaching,schulung,besprechung,обучение,совещание"),
-    (ActivityKind::Break, "break,lunch,meal,pause,mittagspause,обед,перерыв"),
-    (ActivityKind::Absence, "vacation,holiday,leave,pto,sick,urlaub,krank,отпуск,больничный"),
+    (
+        ActivityKind::Break,
+        "break,break 1,break 2,break 3,lunch,meal,pause,mittagspause,обед,перерыв",
+    ),
+    (
+        ActivityKind::Absence,
+        "vacation,holiday,leave,pto,time off,sick,urlaub,krank,отпуск,больничный",
+    ),
 ];
 
 /// A period of a shift.

@@ -47,13 +47,11 @@ impl PlanningStore {
         self.with_meanings(rows).await
     }
 
-    /// Returns true if any agent starts a shift on one of some days.
+    /// Returns the agents who start a shift on a day.
     #[async_macros::boxed]
-    pub async fn has_shifts(&self, days: Range<Day>) -> Result<bool, Error> {
-        let sql = "SELECT day FROM stored_shifts WHERE tenant = $1 AND day >= $2 AND day < $3
-            ORDER BY day LIMIT 1";
-        let params = [self.tenant.as_ref().into(), days.start.into(), days.end.into()];
-        Ok(self.db.fetch_optional::<Day>(sql, &params).await?.is_some())
+    pub async fn agents_with_shifts(&self, day: Day) -> Result<Vec<String>, Error> {
+        let sql = "SELECT agent FROM stored_shifts WHERE tenant = $1 AND day = $2";
+        self.db.fetch_all(sql, &[self.tenant.as_ref().into(), day.into()]).await
     }
 
     /// Returns the shifts that some agents start on some days, by agent and day.

@@ -32,6 +32,10 @@ const ASSUMED_DAYS: f64 = 40.0;
 const MONTH_RADIUS: Day = 15;
 /// The level is smoothed over this distance.
 const LEVEL_RADIUS: Day = 10;
+/// A level needs this many days with calls within that distance, and this share of the usual calls.
+/// Anything less is a stray row or a test before the queue went live, and would look like a season.
+const LEVEL_DAYS_MIN: usize = 3;
+const LEVEL_MIN: f64 = 0.1;
 /// In the level, a day counts as deviating by at most this many standard deviations.
 const OUTLIER_DEVIATIONS: f64 = 4.0;
 /// Even a history without noise has no effects much smaller than this.
@@ -68,7 +72,9 @@ impl Seasons {
         let usual = logs.moving_median(LEVEL_RADIUS);
         let limit = OUTLIER_DEVIATIONS * deviation;
         let limited = logs.map(|day| {
-            let usual = usual.get(day)?;
+            let nearby = (day - LEVEL_RADIUS..=day + LEVEL_RADIUS).filter_map(|it| logs.get(it));
+            let is_in_service = nearby.count() >= LEVEL_DAYS_MIN;
+            let usual = usual.get(day).filter(|it| is_in_service && it.exp() >= LEVEL_MIN)?;
             Some(logs.get(day)?.max(usual - limit).min(usual + limit))
         });
         let level = limited.moving_mean(LEVEL_RADIUS);

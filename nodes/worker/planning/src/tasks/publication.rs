@@ -49,6 +49,10 @@ pub(super) async fn publish(
         let forecast = forecast(&cx, &centre.queues[queue], days.clone()).await?;
         match forecast.map_err(|why| no_forecast(&centre, queue, &why)) {
             Ok(published) => {
+                let begun = days.start..cx.calendar.today() + 1;
+                if !cx.store.published_days(name, begun).await?.is_empty() {
+                    result.unchanged_today.push(name.clone());
+                }
                 cx.store.publish(name, &published).await?;
                 result.queues.push(name.clone());
             }

@@ -1,7 +1,11 @@
 //! Adds the needed and the planned agents to forecasts. It reads the queues that they are linked with,
 //! also those that the user may not see, and names only the visible ones.
 
-use std::{collections::BTreeMap, ops::Range, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    ops::Range,
+    sync::Arc,
+};
 
 use api_types::v1::{Forecast, GetForecastRequest};
 use history_db::{Error, planning::Shift};
@@ -26,6 +30,8 @@ use crate::{
 
 /// The most queues that a plan names as linked.
 const NAMES_MAX: usize = 20;
+/// A day without shifts is part of a roster if there are some within this many days on both sides.
+const ROSTER_GAP_DAYS: Day = 6;
 /// The most [`Effort`] for one request. Above it, the service level comes from the formula.
 const EFFORT_MAX: f64 = 75_000_000.0;
 
@@ -74,18 +80,18 @@ impl Context {
         for (day, shifts) in (scope.days.start - 1..).zip(&mut shifts[1..]) {
             *shifts = Arc::new(self.store.shifts_on(day).await?);
         }
+        let mut rosters = BTreeMap::new();
         let mut first_interval = 0;
         for (index, day) in scope.days.clone().enumerate() {
             shifts.rotate_left(1);
             shifts[2] = Arc::new(self.store.shifts_on(day + 1).await?);
-            // An empty day within a roster is unstaffed, but one beyond it is just not planned yet.
-            let is_planned = !shifts[1].is_empty()
-                || self.store.has_shifts(day + 1..day + 7).await?
-                    && self.store.has_shifts(day - 6..day).await?;
+            let planned = self.planned_groups(centre, &all, day, &shifts[1], &mut rosters).await?;
+            let is_planned = planned.first() == Some(&true);
             let period = self.calendar.period(day..day + 1);
 
-            let roster = is_planned.then(|| shifts.clone());
-            let mut staff = staff_day(&all, &period, scope.quarters, roster, observed).await?;
+            let groups = all.iter().cloned().zip(planned).collect();
+            let mut staff =
+                staff_day(groups, &period, scope.quarters, shifts.clone(), observed).await?;
             match observed.filter(|_| is_planned).map(|observed| (observed, method)) {
                 None | Some((_, Method::Formula)) => {}
                 Some((_, Method::RoughFormula)) => warnings.flag(Warning::RoughServiceLevel),
@@ -107,6 +113,38 @@ impl Context {
             plan.warnings.extend(warnings.into_messages());
         }
         Ok(())
+    }
+
+    /// Returns for each group of linked queues whether a day is planned. An empty day within its agents'
+    /// roster is unstaffed, but one beyond that is not planned yet. `rosters` remembers the groups that
+    /// have shifts on each day.
+    async fn planned_groups(
+        &self,
+        centre: &Centre,
+        all: &[Arc<LinkedQueues>],
+        day: Day,
+        shifts: &[Shift],
+        rosters: &mut BTreeMap<Day, BTreeSet<QueueIndex>>,
+    ) -> Result<Vec<bool>, Error> {
+        let group_of = |agent: &String| {
+            Some(centre.linked_queues(*centre.agents.get(agent)?.queues.first()?)[0])
+        };
+        let staffed = BTreeSet::from_iter(shifts.iter().filter_map(|it| group_of(&it.agent)));
+        let groups = all.iter().map(|linked| linked.queues()[0]);
+        let is_all_staffed = groups.clone().all(|group| staffed.contains(&group));
+        rosters.insert(day, staffed);
+
+        for nearby in (day - ROSTER_GAP_DAYS..=day + ROSTER_GAP_DAYS).filter(|_| !is_all_staffed) {
+            if let Entry::Vacant(entry) = rosters.entry(nearby) {
+                let agents = self.store.agents_with_shifts(nearby).await?;
+                entry.insert(agents.iter().filter_map(group_of).collect());
+            }
+        }
+        let is_planned = |group| {
+            let sides = [day - ROSTER_GAP_DAYS..=day, day..=day + ROSTER_GAP_DAYS];
+            sides.into_iter().all(|days| rosters.range(days).any(|(_, it)| it.contains(&group)))
+        };
+        Ok(groups.map(is_planned).collect())
     }
 
     /// Links a queue with those that share its agents. Their workloads are taken out of `known`, or
@@ -194,22 +232,22 @@ impl Context {
     }
 }
 
-/// Returns the intervals of all queues on a day, which has no `roster` if it is not planned yet.
+/// Returns the intervals of all queues on a day. Each group comes with whether its day is planned.
 async fn staff_day(
-    all: &[Arc<LinkedQueues>],
+    groups: Vec<(Arc<LinkedQueues>, bool)>,
     day: &Range<u64>,
     size: usize,
-    roster: Option<NearbyShifts>,
+    [before, own, _]: NearbyShifts,
     observed: Option<usize>,
 ) -> Result<Vec<(QueueIndex, Vec<IntervalStaff>)>, Error> {
-    let all = all.to_vec();
     let day = day.clone();
     let staff = move || {
-        let duties = roster.zip(all.first()).map(|([before, own, _], linked)| {
+        let duties = groups.first().map(|(linked, _)| {
             roster::duties(linked.centre(), before.iter().chain(own.iter()), &day)
         });
-        let staff = all.iter().flat_map(|linked| {
-            let duties = duties.as_ref().map(|lists| &lists[linked.queues()[0]][..]);
+        let staff = groups.iter().flat_map(|(linked, is_planned)| {
+            let lists = duties.as_ref().filter(|_| *is_planned);
+            let duties = lists.map(|lists| &lists[linked.queues()[0]][..]);
             linked.queues().iter().copied().zip(linked.staff_day(&day, size, duties, observed))
         });
         staff.collect()

@@ -65,7 +65,8 @@ async fn day_can_be_published_again_until_it_begins() {
             override_day(&fixture, date, false, 10).await.expect("the day is adjusted");
         }
 
-        publish(&fixture, "q", "", 2).await.expect("a forecast");
+        let again = publish(&fixture, "q", "", 2).await.expect("a forecast");
+        assert_eq!(again.unchanged_today, ["q"]);
         assert_eq!(published(&fixture, "today").await, Some(1_000.0));
         assert_eq!(published(&fixture, "tomorrow").await, Some(1_100.0));
         assert_refused(publish(&fixture, "q", "yesterday", 2).await, "in the past");

@@ -93,6 +93,17 @@ async fn events_of_one_year_are_not_repeated() {
 }
 
 #[tokio::test]
+async fn stray_days_before_the_history_change_nothing() {
+    for (ages, level) in [(1_120..1_121, 0.5), (1_100..1_101, 0.04), (1_090..1_130, 0.01)] {
+        let before = move |age| if ages.contains(&age) { level } else { 0.0 };
+        let with_strays =
+            |at| if day(TODAY) - at < 1_040 { peak(at) } else { before(day(TODAY) - at) };
+        let (_, worst) = compare(&history(1_140, 0.05, with_strays).await, peak).await;
+        assert!(worst < 0.05, "{level}: {worst}");
+    }
+}
+
+#[tokio::test]
 async fn growth_continues_if_the_last_year_confirms_it() {
     let growth = |at: Day| 1.001_f64.powi((at - day(TODAY)) as i32);
     for days in [400, 800] {

@@ -1,5 +1,7 @@
 //! Plans for queues that share agents.
 
+use std::collections::BTreeMap;
+
 use api_types::v1::{ActivityMapping, ListForecastsRequest, SetImportMappingsRequest};
 
 use super::{
@@ -65,6 +67,30 @@ async fn small_queues_need_only_as_many_agents_as_one_large_queue() {
     let rows = fixture.forecast("q9", "").await.intervals;
     assert_eq!((rows[20].agents_needed_exact, rows[20].agents_planned), (Some(1.8), Some(1.9)));
     assert_near(rows.iter().filter_map(|row| row.service_level).sum::<f64>() / 24.0, 0.93, 0.02);
+}
+
+#[tokio::test]
+async fn roster_of_one_department_leaves_another_not_planned() {
+    let (own, _) = team("a", 1, "queues: [q]");
+    let (others, _) = team("b", 1, "queues: [other]");
+    let yaml = format!("{QUEUE}--- {{ kind: Queue, name: other }}\n{own}{others}");
+    let fixture = Fixture::new(TODAY, &yaml);
+    for queue in ["q", "other"] {
+        fixture.fill(queue, weeks_before(2, TODAY), |_, _| 10.0).await;
+    }
+    let dates = [0, 2].map(|offset| crate::calendar::date(day(TODAY) + offset));
+    let shifts = dates.map(|date| format!("b0,{date} 09:00,{date} 10:00,work\n")).concat();
+    fixture.import_shifts(&shifts).await.expect("valid shifts");
+
+    let request = ListForecastsRequest { days: 4, ..Default::default() };
+    let list = fixture.ask(planning::ListForecasts(request)).await.expect("forecasts").forecasts;
+    let planned = BTreeMap::from_iter(list.iter().map(|it| (it.queue.as_str(), it.hours_planned)));
+    assert_eq!(planned, [("other", Some(2.0)), ("q", None)].into());
+
+    let request = GetForecastRequest { days: 4, ..super::request("other", "") };
+    let days = fixture.ask(planning::GetForecast(request)).await.expect("a forecast").days;
+    let hours = Vec::from_iter(days.iter().map(|it| it.hours_planned));
+    assert_eq!(hours, [Some(1.0), Some(0.0), Some(1.0), None]);
 }
 
 #[tokio::test]

@@ -65,7 +65,7 @@ impl forecasts_server::Forecasts for PlanningService {
         if request.queue.is_empty() {
             let mut queues = std::mem::take(&mut requester.task.visible_queues);
             queues.retain(|queue| requester.require_change(queue).is_ok());
-            requester.access.require(!queues.is_empty(), "the changes of those forecasts")?;
+            requester.access.require(!queues.is_empty(), "the planning of those queues")?;
             requester.task.visible_queues = queues;
         } else {
             requester.require_change(&request.queue)?;
@@ -81,7 +81,7 @@ impl forecasts_server::Forecasts for PlanningService {
         let (requester, request) = self.open(request).await?;
         if request.queue.is_empty() {
             let access = &requester.access;
-            access.require(!access.units().is_empty(), "the changes of forecasts")?;
+            access.require(!access.units().is_empty(), "the planning of queues")?;
             requester.require_mappings("an import of several queues")?;
         } else {
             requester.require_change(&request.queue)?;
@@ -120,7 +120,7 @@ impl Requester {
 
     /// Several teams can share a queue, so no team's supervisor changes its forecast. Its unit does.
     fn require_change(&self, queue: &str) -> Result<(), Status> {
-        self.access.require(self.access.owns_queue(queue), "the changes of that forecast")?;
+        self.access.require(self.access.owns_queue(queue), "the planning of that queue")?;
         self.require_queue(queue)
     }
 }

@@ -43,7 +43,12 @@ pub(super) async fn run(
         cluster.send("forecast publish", request, ForecastsClient::publish_forecast).await?;
 
     print_warnings(reply.problems.iter());
-    output.show(&json_object! { reply => queues, first_date, last_date, problems }, |page| {
+    if !reply.unchanged_today.is_empty() {
+        let queues = pluralize(reply.unchanged_today.len(), "queue");
+        print_warnings([&format!("today has begun, so it keeps its earlier forecast in {queues}")]);
+    }
+    let json = json_object! { reply => queues, first_date, last_date, problems, unchanged_today };
+    output.show(&json, |page| {
         let queues = pluralize(reply.queues.len(), "queue");
         let period = format!("from {} to {}", reply.first_date, reply.last_date);
         page.line(format!("published the forecast of {queues} {period}"));
