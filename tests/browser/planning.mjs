@@ -36,7 +36,7 @@ async function importHistory(page) {
 
   const times = Array.from({ length: 16 }, (_, index) => new Date((9 + index / 2) * HOUR_MS).toISOString().slice(11, 16));
   const rows = Array.from({ length: 28 }, (_, index) => times.map((time) => `${day(index - 28)} ${time},5,180`)).flat();
-  await preview(page, ['start,calls,aht_seconds', ...rows], /Days28.*Calls2,240.*Europe\/Berlin/);
+  await preview(page, ['start,calls,aht_seconds', ...rows], /QueuesSupportDays28.*Calls2,240.*Europe\/Berlin/);
   await press(page, 'Import');
   await waitVisible(row(page, 'Days', / 80 – /));
 }

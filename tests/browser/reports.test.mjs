@@ -4,7 +4,7 @@ import test from 'node:test';
 import { toSheet } from '../../nodes/desk/pages/reports/columns.ts';
 import { heatLevel, toGrid } from '../../nodes/desk/pages/reports/heat-map-grid.ts';
 import { METRICS, OUTCOMES, STATE_TIMES, asTotal, liveServiceLevel, sumCounts } from '../../nodes/desk/pages/reports/metrics.ts';
-import { parsePeriod } from '../../nodes/desk/pages/reports/period.ts';
+import { comparedDaysAgo, parsePeriod, shiftRange } from '../../nodes/desk/pages/reports/period.ts';
 import { defaultInterval, intervalKey, listIntervals } from '../../nodes/desk/pages/reports/performance-intervals.ts';
 import { reportFields } from '../../nodes/desk/pages/reports/report-document.ts';
 import { PRESETS, columnsOf, readSettings, writeSettings } from '../../nodes/desk/pages/reports/report-settings.ts';
@@ -184,4 +184,13 @@ test('the intervals of the performance report suit the period, and follow the lo
   assert.deepEqual(['2026-10-25', '2026-10-23', '2026-09-28', '2026-01-01'].map((first) => defaultInterval(since(first))), ['half', 'hour', 'day', 'week']);
   assert.equal(listIntervals(since('2026-10-25'), 'half').length, 50, 'daylight saving time ends on this day');
   assert.deepEqual(listIntervals(since('2026-10-10'), 'week').map((ms) => intervalKey(ms, 'week')), ['2026-10-10', '2026-10-12', '2026-10-19']);
+});
+
+test('a week or a month that has begun is compared with the start of the one before', () => {
+  const firstDay = (query, today) => {
+    const period = parsePeriod(new URLSearchParams(query), today, 'today');
+    return shiftRange(period, -comparedDaysAgo(period, 'previous')).first;
+  };
+  assert.deepEqual(['this-week', 'this-month', 'today', 'last-7-days'].map((name) => firstDay(`period=${name}`, '2026-12-15')), ['2026-12-07', '2026-11-01', '2026-12-14', '2026-12-01']);
+  assert.equal(firstDay('period=this-month', '2027-03-31'), '2027-01-29', 'the periods never overlap');
 });

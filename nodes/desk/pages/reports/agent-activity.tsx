@@ -17,7 +17,7 @@ import { contactsHref } from './contact-links.ts';
 import { ChannelField, NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
 import { HistoryResult, loadPages } from './history.tsx';
 import { t } from './messages.ts';
-import { metricTitles, totalTitle } from './metric-labels.ts';
+import { totalTitle } from './metric-labels.ts';
 import { historyPeriod, periodFileName } from './period.ts';
 import { ReportTable } from './report-table.tsx';
 
@@ -100,8 +100,9 @@ function Totals({ filters, agents, isPartial }: { filters: Filters, agents: Agen
   const timeColumns: ReportColumn<AgentReportRow>[] = [
     agentColumn,
     { title: t.logins, format: 'count', value: (row) => row.sessions },
-    { title: metricTitles.signed_in, format: 'hours', value: (row) => row.logged_in_ms },
-    { title: t.breaks, format: 'count', value: (row) => sumOf(row.breaks, (item) => item.count) },
+    { title: t.loginsLength, format: 'hours', value: (row) => row.logged_in_ms },
+    // An agent is not ready after each login, but has not taken a break.
+    { title: t.breaks, format: 'count', value: (row) => sumOf(row.breaks, (item) => (item.reason === 'logged-in' ? 0 : item.count)) },
     { title: t.breakTime, format: 'hours', value: (row) => row.break_ms },
     ...[...new Set(total.breaks.map(reasonOf))].sort().map(reasonColumn),
   ];

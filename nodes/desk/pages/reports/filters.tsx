@@ -41,7 +41,7 @@ export interface Filters {
 
 /** The tabs that have filters, each with the period that it shows unless the URL has one. */
 export const DEFAULT_PERIODS = {
-  performance: '4-weeks-to-date', outcomes: '4-weeks-to-date', 'agent-time': 'last-7-days', overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date',
+  performance: '4-weeks-to-date', outcomes: '4-weeks-to-date', 'agent-time': 'this-week', overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date',
   agents: 'this-week', counts: 'today', categories: '4-weeks-to-date', 'unmatched-speech': '4-weeks-to-date', 'call-quality': 'this-week',
 } satisfies Record<string, Preset>;
 

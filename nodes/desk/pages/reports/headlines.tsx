@@ -14,9 +14,11 @@ interface HeadlinesProps<Row> {
   /** The total of the previous period, if that had calls. */
   previous: Row | undefined;
   previousTitle?: string;
+  /** The dates of that period. */
+  previousHint?: string;
 }
 
-export function Headlines<Row>({ columns, total, previous, previousTitle = t.previousPeriod }: HeadlinesProps<Row>): VNode {
+export function Headlines<Row>({ columns, total, previous, previousTitle = t.previousPeriod, previousHint }: HeadlinesProps<Row>): VNode {
   return (
     <dl class="reports-headlines">
       {columns.map((column) => {
@@ -29,7 +31,7 @@ export function Headlines<Row>({ columns, total, previous, previousTitle = t.pre
               {total ? <FigureValue column={column} row={total} /> : formatValue(format, undefined)}
               {goal !== undefined && <small>{metricTitles.goal} {formatValue(format, goal)}</small>}
             </dd>
-            {previous && <dd class="muted">{previousTitle}: {formatValue(format, value(previous))}</dd>}
+            {previous && <dd class="muted" title={previousHint}>{previousTitle}: {formatValue(format, value(previous))}</dd>}
           </div>
         );
       })}

@@ -143,10 +143,11 @@ export const t = defineMessages({
   end: ['End', 'Ende', 'Конец'],
   duration: ['Duration', 'Dauer', 'Длительность'],
   ongoing: ['Ongoing', 'Läuft noch', 'Продолжается'],
+  loginsLength: ['Length of these logins', 'Dauer dieser Anmeldungen', 'Длительность этих сеансов'],
   activityNote: [
-    'Each login and break counts in full for the period in which it started.',
-    'Jede Anmeldung und jede Pause zählt vollständig für den Zeitraum, in dem sie begonnen hat.',
-    'Каждый сеанс и перерыв целиком относится к периоду, в котором он начался.',
+    'Each login and break counts in full for the period in which it started. For the time within a period, use Agents’ time in the Performance report.',
+    'Jede Anmeldung und jede Pause zählt vollständig für den Zeitraum, in dem sie begonnen hat. Die Zeit innerhalb eines Zeitraums zeigt die Vorlage „Zeit der Agenten“.',
+    'Каждый сеанс и перерыв целиком относится к периоду, в котором он начался. Время внутри периода показывает шаблон «Время операторов».',
   ],
   latestRows: [
     (rows: string) => `The table shows the latest ${rows} rows. Export it to get the earlier ones too.`,

@@ -161,7 +161,11 @@ export const metricDefinitions: Record<MetricName, string> = defineMessages({
     'Bearbeitete Kontakte, bei denen der Agent nur einen Kollegen beraten hat.',
     'Обращения, в которых оператор только консультировал коллегу.',
   ],
-  transfers_in: ['Calls received by transfer.', 'Durch Weiterleitung erhaltene Anrufe.', 'Звонки, полученные переводом.'],
+  transfers_in: [
+    'For a queue, the calls that agents transferred to it or consulted it about. For an agent, the calls that a colleague handed over directly, and not through the queue.',
+    'Für eine Warteschlange die Anrufe, die Agenten dorthin weitergeleitet oder dort zur Rückfrage gestellt haben. Für einen Agenten die Anrufe, die ein Kollege direkt und nicht über die Warteschlange übergeben hat.',
+    'Для очереди — звонки, которые операторы перевели в неё или по которым консультировались. Для оператора — звонки, переданные коллегой напрямую, а не через очередь.',
+  ],
   transfers_out: ['Calls transferred away.', 'Weitergeleitete Anrufe.', 'Звонки, переведённые другим.'],
   outbound: ['Answered calls that the agent placed to external numbers.', 'Angenommene Anrufe des Agenten an externe Rufnummern.', 'Принятые звонки оператора на внешние номера.'],
   outbound_time: [
@@ -204,9 +208,9 @@ export const metricDefinitions: Record<MetricName, string> = defineMessages({
     'Завершённые входящие звонки, начатые в этом периоде. Каждый учитывается один раз, в последней очереди.',
   ],
   calls_answered: [
-    'Inbound calls in which an agent talked. A transferred call counts once.',
-    'Eingehende Anrufe, in denen ein Agent gesprochen hat. Ein weitergeleiteter Anruf zählt einmal.',
-    'Входящие звонки, в которых говорил оператор. Переведённый звонок учитывается один раз.',
+    'Inbound calls in which an agent talked. A transferred call counts once, for the queue in which it was first answered.',
+    'Eingehende Anrufe, in denen ein Agent gesprochen hat. Ein weitergeleiteter Anruf zählt einmal, für die Warteschlange der ersten Annahme.',
+    'Входящие звонки, в которых говорил оператор. Переведённый звонок учитывается один раз, в очереди, где на него впервые ответили.',
   ],
   fcr: [
     'First-contact resolution: the share of first answered calls after which the caller did not call again within seven days. It can still fall for seven days.',

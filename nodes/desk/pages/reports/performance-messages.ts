@@ -39,7 +39,6 @@ export const performance = defineMessages({
     (count: string) => `Поступили до последнего обновления, исход не записан: ${count}.`,
   ],
   showOutcomes: ['Show all outcomes', 'Alle Ausgänge anzeigen', 'Показать все исходы'],
-  asOnPage: ['as on the page', 'wie auf der Seite', 'как на странице'],
 
   subject: ['Report on', 'Bericht über', 'Отчёт по'],
   columns: ['Columns', 'Spalten', 'Столбцы'],

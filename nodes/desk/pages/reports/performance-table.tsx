@@ -14,7 +14,7 @@ import { OUTCOMES, visitsOf, type Figures, type MetricName } from './metrics.ts'
 import { useTitleOf } from './names.ts';
 import { INTERVALS, intervalKey, intervalLabel, type Interval } from './performance-intervals.ts';
 import { performance, rowTitles } from './performance-messages.ts';
-import { periodFileName } from './period.ts';
+import { comparedDaysAgo, formatRange, periodFileName, shiftRange } from './period.ts';
 import type { Report, Row } from './report-data.ts';
 import { columnsOf, writeSettings, type ReportSettings } from './report-settings.ts';
 import { ReportTable } from './report-table.tsx';
@@ -22,12 +22,6 @@ import { ReportTable } from './report-table.tsx';
 const VISIBLE_ROWS = 100;
 /** The charts follow a grouped table, which is therefore shorter. */
 const VISIBLE_GROUPED_ROWS = 25;
-/** The presets whose files people may process, and the counters of events that those files have under some headings. */
-const FIXED_FILE_PRESETS = ['performance', 'overview', 'statistics'];
-const EVENT_COUNTERS: Partial<Record<MetricName, (counts: Figures) => number>> = {
-  offered: (counts) => counts.offered, answered: (counts) => counts.answered, abandoned: (counts) => counts.abandoned,
-  talk: (counts) => counts.talk_ms, hold: (counts) => counts.hold_ms, wrap_up: (counts) => counts.wrap_up_ms,
-};
 
 interface TableProps {
   filters: Filters;
@@ -79,7 +73,7 @@ export function PerformanceTable({ filters, settings, interval, report: { rows: 
       columns={[...labels, ...figures]} rows={rows} total={total} rowKey={(row) => `${row.from_ms} ${row.name}`} pageSize={by === 'none' ? VISIBLE_ROWS : VISIBLE_GROUPED_ROWS} sheet={sheet}>
       {hasMore && <p class="warning-box" role="status">{performance.firstRows(formatNumber(rows.length))}</p>}
       {columns.includes('offered') && <OutcomeNote columns={columns} total={total.current} hrefWith={(chosenColumns) => hrefWith({ chosenColumns })} />}
-      {compare !== 'none' && <p class="field-help">{t.secondValue} {comparisonTitles[compare]}</p>}
+      {compare !== 'none' && <p class="field-help">{t.secondValue} {comparisonTitles[compare]} ({formatRange(shiftRange(period, -comparedDaysAgo(period, compare)))})</p>}
       {rows.length > 0 && <p class="field-help">{channel ? performance.channelNote : performance.note}</p>}
     </ReportTable>
   );
@@ -99,19 +93,10 @@ function OutcomeNote({ columns, total, hrefWith }: { columns: MetricName[], tota
   return unknown > 0 && others.some((name) => columns.includes(name)) ? <p>{performance.unknownOutcomes(formatNumber(unknown))}</p> : null;
 }
 
-/** Builds the exported table. Unless the user has chosen the columns, the event counters keep their places, and the page's figures follow at the end. */
+/** Builds the exported table. The file of the preset Resolution begins with the inbound and the answered calls, which are the same for agents. */
 function fileOf(settings: ReportSettings, labels: TextColumn<Row>[], figures: NumberColumn<Row>[], rows: Row[]): Sheet {
-  const isFixed = FIXED_FILE_PRESETS.includes(settings.preset) && !settings.chosenColumns.length;
-  const counters = columnsOf(settings).map((name) => (isFixed ? EVENT_COUNTERS[name] : undefined));
-  const fixed = figures.map((column, index): NumberColumn<Row> => {
-    const counter = counters[index];
-    return counter ? { ...column, value: (row) => counter(row.current), comparison: column.comparison && ((row) => counter(row.earlier)) } : column;
-  });
-  // The file of this preset begins with the inbound and the answered calls, which are the same for agents.
-  const answered = fixed[columnsOf(settings).findIndex((name) => name.endsWith('answered'))];
-  if (isFixed && settings.preset === 'overview' && fixed[0] && answered) {
-    fixed.splice(0, fixed.indexOf(answered) + 1, { ...fixed[0], title: metricTitles.calls }, { ...answered, title: metricTitles.answered });
-  }
-  const added = toSheet(figures.filter((_, index) => counters[index]).map((column) => ({ ...column, title: `${column.title} (${performance.asOnPage})` })), rows);
-  return toSheet([...labels, ...fixed], rows).map((cells, index) => [...cells, ...added[index] ?? []]);
+  const at = columnsOf(settings).findIndex((name) => name.endsWith('answered'));
+  const [first, answered] = [figures[0], figures[at]];
+  if (settings.preset !== 'overview' || settings.chosenColumns.length || !first || !answered) return toSheet([...labels, ...figures], rows);
+  return toSheet([...labels, { ...first, title: metricTitles.calls }, { ...answered, title: metricTitles.answered }, ...figures.slice(at + 1)], rows);
 }

@@ -19,7 +19,7 @@ import { PerformanceFields } from './performance-fields.tsx';
 import { chartInterval, defaultInterval } from './performance-intervals.ts';
 import { performance } from './performance-messages.ts';
 import { PerformanceTable } from './performance-table.tsx';
-import { lengthInDays, shiftRange } from './period.ts';
+import { comparedDaysAgo, formatRange, shiftRange } from './period.ts';
 import { loadReport, type Report, type Row, type RowQuery } from './report-data.ts';
 import { HISTORY_SUBJECTS, columnsOf, hasColumn, isPreset, readSettings, type ReportSettings } from './report-settings.ts';
 
@@ -41,12 +41,13 @@ function Figures({ filters, settings }: { filters: Filters, settings: ReportSett
   const period = { first: filters.period.first, last: filters.period.last };
   const interval = settings.interval === 'auto' ? defaultInterval(period) : settings.interval === 'period' ? undefined : settings.interval;
   const columns = columnsOf(settings);
-  const offsetDays = { none: 0, previous: lengthInDays(period), week: 7, '4-weeks': 28, year: 364 }[compare];
+  const offsetDays = comparedDaysAgo(filters.period, compare);
+  const earlierPeriod = shiftRange(period, -(offsetDays || comparedDaysAgo(filters.period, 'previous')));
   const tableQuery: RowQuery = { period, subject, names, channel, by, interval, columns, isLive: settings.preset === 'statistics' };
 
   const step = chartInterval(period, interval);
   const chartQuery: RowQuery = { ...tableQuery, by: 'none', interval: step };
-  const previousQuery: RowQuery = { ...chartQuery, interval: undefined, period: shiftRange(period, -lengthInDays(period)) };
+  const previousQuery: RowQuery = { ...chartQuery, interval: undefined, period: earlierPeriod };
   // Without groups, the table usually has the rows of the charts.
   const isSeparate = by !== 'none' || interval !== step;
   const byTime = useQuery(() => loadReport(chartQuery, offsetDays), [JSON.stringify(chartQuery), offsetDays]);
@@ -73,7 +74,7 @@ function Figures({ filters, settings }: { filters: Filters, settings: ReportSett
             <>
               {lacksHistory && <p class="info-box" role="status">{performance.lacksHistory}</p>}
               <Headlines columns={keyFigures} total={total} previous={keyFigures.some(({ value }) => value(earlier)) ? earlier : undefined}
-                previousTitle={offsetDays ? comparisonTitles[compare] : undefined} />
+                previousTitle={offsetDays ? comparisonTitles[compare] : undefined} previousHint={formatRange(earlierPeriod)} />
             </>
           );
         }}

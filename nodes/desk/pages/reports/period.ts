@@ -1,5 +1,5 @@
 // The period of a report. In the URL it is either a preset, such as `period=last-7-days`, or the dates `from` and `to`.
-import { addDays, countDays, isDate, startOfDay, weekdayOf } from '../ui/days.ts';
+import { addDays, countDays, formatShortDate, isDate, startOfDay, weekdayOf } from '../ui/days.ts';
 
 /** A range of dates in the tenant's time zone, including the last one. */
 export interface DateRange {
@@ -50,6 +50,17 @@ export function shiftRange({ first, last }: DateRange, days: number): DateRange 
 
 export function lengthInDays({ first, last }: DateRange): number {
   return countDays(first, last);
+}
+
+/** Returns by how many days the compared period lies back. A week or a month that has begun is compared with the start of the one before. */
+export function comparedDaysAgo(period: Period, comparison: 'none' | 'previous' | 'week' | '4-weeks' | 'year'): number {
+  const lastMonthDays = Number(addDays(period.first, -1).slice(8));
+  const previous = Math.max(lengthInDays(period), period.preset === 'this-week' ? 7 : period.preset === 'this-month' ? lastMonthDays : 0);
+  return { none: 0, previous, week: 7, '4-weeks': 28, year: 364 }[comparison];
+}
+
+export function formatRange({ first, last }: DateRange): string {
+  return [...new Set([first, last])].map(formatShortDate).join(' – ');
 }
 
 /** Returns the period fields of a request to the `History` service. */

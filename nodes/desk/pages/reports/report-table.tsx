@@ -70,5 +70,5 @@ export function tableColumn<Row>(column: ReportColumn<Row>): Column<Row> {
       {comparison && <span class="reports-comparison"><span class="visually-hidden">{t.comparison}: </span>{formatValue(format, comparison(row))}</span>}
     </>
   );
-  return { title, description: definition, numeric: true, value: (row) => value(row) ?? -1, render };
+  return { title, description: definition, numeric: true, value: (row) => value(row) ?? NaN, render };
 }

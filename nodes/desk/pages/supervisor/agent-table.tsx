@@ -19,7 +19,7 @@ import { addToQueue, changeSkills } from './agent-dialogs.tsx';
 import { useAlerts } from './alerts.ts';
 import { canStaff } from './assignments.ts';
 import { AgentLink, QueueList } from './links.tsx';
-import { LiveTable, Measured, RowMenu, distinctTitleOf, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
+import { LiveTable, Measured, RowMenu, distinctTitleOf, pageSizeOf, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
 import { followAgent } from './monitoring.ts';
@@ -84,7 +84,7 @@ export function AgentTable({ filter, title = common.agents, emptyText = t.noAgen
   };
   return (
     <LiveTable title={title} emptyText={emptyText} viewId={AGENTS_VIEW} filter={filter} query={query} rows={(page) => page.agents} rowKey={(agent) => agent.name}
-      columns={columns} initialSort={{ column: 1 }} actions={canSupervise(session) || staffingItems ? actions : undefined}>{children}</LiveTable>
+      columns={columns} initialSort={{ column: 1 }} pageSize={pageSizeOf(isCompact)} actions={canSupervise(session) || staffingItems ? actions : undefined}>{children}</LiveTable>
   );
 }
 

@@ -37,29 +37,40 @@ interface LiveTableProps<Row> {
   rowKey: (row: Row) => string;
   columns: LiveColumn<Row>[];
   initialSort: SortOrder;
+  pageSize?: number;
   actions?: (row: Row) => ComponentChildren;
   /** The controls beside the heading. */
   children?: ComponentChildren;
 }
 
 export const PAGE_SIZE = 25;
+/** The pixels that the overview needs apart from its rows, with a line of alerts. */
+const OVERVIEW_HEIGHT_USED = 500;
+const OVERVIEW_ROW_HEIGHT = 29;
+const OVERVIEW_ROWS_MIN = 13;
 /** Rows cross thresholds without a server update, so the table is also rendered at this interval. */
 const REFRESH_MS = 1000;
 
+/** The overview fits the window, so its pages have only the rows that are visible without scrolling. */
+export function pageSizeOf(isCompact = false): number {
+  const fitting = Math.floor((innerHeight - OVERVIEW_HEIGHT_USED) / OVERVIEW_ROW_HEIGHT);
+  return isCompact ? Math.min(PAGE_SIZE, Math.max(OVERVIEW_ROWS_MIN, fitting)) : PAGE_SIZE;
+}
+
 /** A table that the server searches, sorts and pages. */
-export function LiveTable<Row>({ title, emptyText, viewId, filter, query, rows, initialSort, children, ...table }: LiveTableProps<Row>): VNode {
+export function LiveTable<Row>({ title, emptyText, viewId, filter, query, rows, initialSort, pageSize = PAGE_SIZE, children, ...table }: LiveTableProps<Row>): VNode {
   const { live } = useApp();
   const card = useLiveCard();
   const [position, setPosition] = useTablePosition(queryKey(query), initialSort);
   const sortColumn = position.sort && table.columns[position.sort.column];
   const order_by = sortColumn?.order ? [{ column: sortColumn.order, descending: Boolean(position.sort?.descending) !== Boolean(sortColumn.isReversed) }] : [];
-  const { page } = useOpenView(live, viewId, { ...query, order_by, offset: position.page * PAGE_SIZE, limit: PAGE_SIZE });
+  const { page } = useOpenView(live, viewId, { ...query, order_by, offset: position.page * pageSize, limit: pageSize });
 
   const total = page?.total ?? 0;
   return (
     <section ref={card} class="card" aria-label={title}>
       <CardHeading title={`${title}: ${formatNumber(total)}`}>{children}</CardHeading>
-      <TablePage {...table} label={title} rows={page ? rows(page) : []} position={position} onMove={setPosition} pageSize={PAGE_SIZE} offset={page?.query.offset ?? 0} total={total}
+      <TablePage {...table} label={title} rows={page ? rows(page) : []} position={position} onMove={setPosition} pageSize={pageSize} offset={page?.query.offset ?? 0} total={total}
         emptyText={!page ? common.loading : page.unfilteredTotal && (filter.search || filter.onlyAlerts) ? common.noMatches : emptyText} />
     </section>
   );

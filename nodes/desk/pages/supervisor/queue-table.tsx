@@ -23,7 +23,7 @@ import { canStaff, useStaffingRights } from './assignments.ts';
 import { askClosedUntil } from './business-hours.tsx';
 import type { LastHalfHour } from './last-half-hour.ts';
 import { QueueLink } from './links.tsx';
-import { CardHeading, Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
+import { CardHeading, Measured, RowMenu, pageSizeOf, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { t as overviewTexts } from './overview-messages.ts';
 import { canControl, canSupervise } from './permissions.ts';
@@ -67,11 +67,11 @@ export function QueueTable({ filter, recent, isCompact }: QueueTableProps): VNod
     !isCompact && count(t.offered, (queue) => visitsOfToday(queue).offered),
     !isCompact && count(t.abandoned, (queue) => visitsOfToday(queue).abandoned),
     recent !== null && {
-      ...count(overviewTexts.recentLevel, (queue) => recentLevel(queue, recent) ?? -1),
+      ...count(overviewTexts.recentLevel, (queue) => recentLevel(queue, recent) ?? NaN),
       description: overviewTexts.recentLevelHelp,
       render: (queue) => <AgainstGoal ratio={recentLevel(queue, recent)} goal={goalOf(queue)} />,
     },
-    { ...count(overviewTexts.todayLevel, (queue) => liveServiceLevel(queue, serverTime()) ?? -1), description: overviewTexts.todayLevelHelp, render: figures.serviceLevel },
+    { ...count(overviewTexts.todayLevel, (queue) => liveServiceLevel(queue, serverTime()) ?? NaN), description: overviewTexts.todayLevelHelp, render: figures.serviceLevel },
     { ...count(overviewTexts.goal, goalOf), description: overviewTexts.goalHelp, render: (queue) => <span class="muted">{formatPercent(goalOf(queue))}</span> },
     !isCompact && { title: common.status, value: openLabel, render: (queue) => <span class="supervisor-open">{openLabel(queue)}</span> },
   ];
@@ -92,7 +92,7 @@ export function QueueTable({ filter, recent, isCompact }: QueueTableProps): VNod
           <Button icon="plus" onClick={() => staffOtherQueue(live, page.queues.map(({ name }) => name))}>{staffingTexts.staffOtherQueue}</Button>
         )}
       </CardHeading>
-      <DataTable label={common.queues} rows={mostUrgentFirst(found, alerts, recent)} rowKey={(queue) => queue.name} columns={columns.filter((column) => column !== false)} pageSize={PAGE_SIZE}
+      <DataTable label={common.queues} rows={mostUrgentFirst(found, alerts, recent)} rowKey={(queue) => queue.name} columns={columns.filter((column) => column !== false)} pageSize={pageSizeOf(isCompact)}
         actions={canSupervise(session) ? actions : undefined} emptyText={!page ? common.loading : page.total ? common.noMatches : t.noQueues} />
     </section>
   );
@@ -122,7 +122,12 @@ export function useQueueFigures(): Record<'waiting' | 'longestWait' | 'ready' | 
   return {
     waiting: (queue) => <Measured severity={alerts.queueSeverity(queue, 'waiting')}>{formatNumber(queue.waiting)}</Measured>,
     longestWait: (queue) => <Measured severity={alerts.queueSeverity(queue, 'longest')}>{queue.longest_since_ms ? <Timer sinceMs={queue.longest_since_ms} /> : '–'}</Measured>,
-    ready: (queue) => <Measured severity={alerts.queueSeverity(queue, 'ready')}>{formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}</Measured>,
+    // Callers wait in vain if nobody is logged in, whatever the thresholds are.
+    ready: (queue) => (
+      <Measured severity={alerts.queueSeverity(queue, 'ready') || (queue.waiting && !queue.agents_logged_in && !isText(queue.channel) ? 1 : 0)}>
+        {formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}
+      </Measured>
+    ),
     serviceLevel: (queue) => <Measured severity={alerts.queueSeverity(queue, 'level')}><AgainstGoal ratio={liveServiceLevel(queue, serverTime())} goal={goalOf(queue)} /></Measured>,
   };
 }

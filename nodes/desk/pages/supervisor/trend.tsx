@@ -28,6 +28,7 @@ import { halfHoursOf, useForecastCalls, useOfferedCalls } from './trend-data.ts'
 const UNPUBLISHED_QUEUES_MAX = 25;
 const CHART_HEIGHT = 122;
 const TICK_MS = 3 * HOUR_MS;
+const BUSY_CALLS_MIN = 0.1;
 
 const collator = new Intl.Collator(locale, { numeric: true });
 
@@ -48,12 +49,13 @@ function TrendChart({ date, queues }: { date: string, queues: readonly DeskQueue
   const hasForecasts = hasPublishedForecasts(session) && can(session, 'Forecasts/ListForecasts');
   const offered = useOfferedCalls(date, name, shown.some(({ channel }) => isText(channel)) ? 'CHANNEL_FILTER_ALL' : undefined);
   const forecast = useForecastCalls(date, hasForecasts ? shown.map((queue) => queue.name).sort() : []);
-  const { labels, ticks } = useMemo(() => axisOf(date), [date]);
-
   const expected = forecast.data?.calls ?? [];
+  const [first, end] = busyHalfHours(expected, offered.data ?? []);
+  const { labels, ticks } = useMemo(() => axisOf(halfHoursOf(date).slice(first, end)), [date, first, end]);
+
   const series: ChartSeries[] = [
-    ...expected.length ? [{ label: t.forecast, color: 'info', area: {}, faded: true, values: labels.map((_, index) => expected[index]) } satisfies ChartSeries] : [],
-    { label: supervisorTexts.offered, color: 'accent', values: labels.map((_, index) => offered.data?.[index]) },
+    ...expected.length ? [{ label: t.forecast, color: 'info', area: {}, faded: true, values: labels.map((_, index) => expected[first + index]) } satisfies ChartSeries] : [],
+    { label: supervisorTexts.offered, color: 'accent', values: labels.map((_, index) => offered.data?.[first + index]) },
   ];
   function note(): string {
     if (offered.error) return errorMessage(offered.error);
@@ -66,7 +68,7 @@ function TrendChart({ date, queues }: { date: string, queues: readonly DeskQueue
     const missing = shown.filter((queue) => visitsOfToday(queue).offered > 0 && queuesWithout.includes(queue.name));
     if (missing.length) return t.withoutForecast(missing.map(titleOf).join(', '));
     const ended = offered.data.slice(0, -1);
-    return ended.length ? t.soFar(labels[ended.length] ?? '', formatNumber(sum(ended)), formatCalls(sum(expected.slice(0, ended.length)), 0)) : '';
+    return ended.length > first ? t.soFar(labels[ended.length - first] ?? '', formatNumber(sum(ended)), formatCalls(sum(expected.slice(0, ended.length)), 0)) : '';
   }
 
   const heading = (
@@ -89,8 +91,15 @@ function useQueueChoice(queues: readonly DeskQueue[]): { choices: Choices, name:
   return { choices, name: queues.find(({ name }) => name === wanted)?.name ?? '' };
 }
 
-function axisOf(date: string): { labels: string[], ticks: [number, string][] } {
-  const starts = halfHoursOf(date);
+/** Returns the range of half hours without the empty night, from an hour before the first call. It always has the current one, which is the last of `offered`. */
+function busyHalfHours(expected: readonly number[], offered: readonly number[]): [first: number, end: number | undefined] {
+  const isBusy = (calls: number): boolean => calls >= BUSY_CALLS_MIN;
+  if (!expected.some(isBusy)) return [0, undefined];
+  const starts = [expected.findIndex(isBusy), offered.findIndex(isBusy), offered.length - 1].filter((index) => index >= 0);
+  return [Math.max(0, Math.min(...starts) - 2), Math.max(expected.findLastIndex(isBusy), offered.length) + 3];
+}
+
+function axisOf(starts: number[]): { labels: string[], ticks: [number, string][] } {
   const ticks = starts.flatMap((startMs, index): [number, string][] => wallClockMs(startMs, timeZone()) % TICK_MS ? [] : [[index, formatTime(startMs)]]);
   return { labels: starts.map(formatTime), ticks };
 }

@@ -73,11 +73,12 @@ export function searchRows<Row>(rows: readonly Row[], columns: readonly Column<R
   });
 }
 
+/** Rows whose value is NaN have none, and come last in both directions. */
 export function sortRows<Row>(rows: readonly Row[], value: (row: Row) => string | number, rowKey: (row: Row) => string, descending: boolean): Row[] {
   const keyed = rows.map((row) => ({ row, value: value(row), key: rowKey(row) }));
   keyed.sort((left, right) => {
     const order = typeof left.value === 'number' && typeof right.value === 'number' ? left.value - right.value : collator.compare(String(left.value), String(right.value));
-    return (descending ? -order : order) || collator.compare(left.key, right.key);
+    return Number(Number.isNaN(left.value)) - Number(Number.isNaN(right.value)) || (descending ? -order : order) || collator.compare(left.key, right.key);
   });
   return keyed.map(({ row }) => row);
 }

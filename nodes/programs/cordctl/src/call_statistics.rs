@@ -8,7 +8,10 @@ use std::{collections::BTreeMap, sync::LazyLock};
 use api_types::{Fields, Value, call_statistics::AGENT_STATES};
 use proto::v1::{Counts, Histogram, VisitCounts, WorkCounts};
 
-use crate::json_output::{Json, ToJson, impl_to_json, json_object};
+use crate::{
+    json_output::{Json, ToJson, impl_to_json, json_object},
+    output_rendering::TextOutputBuffer,
+};
 
 /// The definitions that `cordctl stats --help` prints.
 pub const DEFINITIONS: &str = "\
@@ -125,6 +128,9 @@ pub(crate) trait FigureRow {
     /// Returns `None` for a number or a region.
     fn work(&self) -> Option<WorkCounts>;
 
+    /// Returns the event counters of offered, answered and abandoned calls.
+    fn events(&self) -> [u64; 3];
+
     /// Returns false for a column of [`with_figure_columns`] that this kind of row never has.
     fn has_figure(&self, header: &str) -> bool {
         match header {
@@ -135,6 +141,19 @@ pub(crate) trait FigureRow {
             }
             _ => true,
         }
+    }
+}
+
+/// Says so if a table's event counters differ from the visits, which its rates and the pages use.
+pub(crate) fn note_differing_visits(page: &TextOutputBuffer, rows: &[impl FigureRow]) {
+    let differs = |row: &dyn FigureRow| {
+        row.visits().is_some_and(|it| [it.offered, it.answered, it.abandoned] != row.events())
+    };
+    if !page.is_wide && rows.iter().any(|row| differs(row)) {
+        eprintln!(
+            "note: OFFERED, ANSWERED and ABANDONED count events, such as calls to a closed queue; \
+             -o wide adds the visits, which the rates and the web application use"
+        );
     }
 }
 

@@ -133,7 +133,16 @@ impl history_server::History for HistoryService {
         request: Request<GetPerformanceReportRequest>,
     ) -> Result<Response<PerformanceReport>, Status> {
         let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
-        let request = request.into_inner();
+        let mut request = request.into_inner();
+        // A shared report may list more than its reader sees. It fails only if they see none of it.
+        let GetPerformanceReportRequest { queues, agents, teams, .. } = &mut request;
+        for (subject, names) in [("queue", queues), ("agent", agents), ("team", teams)] {
+            let is_visible = |name: &String| access.require_statistics(subject, name).is_ok();
+            if names.iter().any(is_visible) {
+                names.retain(is_visible);
+            }
+        }
+
         let (subject, names) =
             performance_planning::subject(&request).map_err(Status::invalid_argument)?;
         for name in &names {

@@ -84,7 +84,9 @@ impl ReportReader<'_> {
         let dispositions: BTreeSet<&String> = dispositions.map(|it| &it.disposition).collect();
 
         let values = |row: &AgentReportRow| -> Vec<u64> {
-            let breaks = row.breaks.iter().map(|it| it.count).sum();
+            // An agent is not ready after each login, but has not taken a break.
+            let taken = row.breaks.iter().filter(|it| it.reason != "logged-in");
+            let breaks = taken.map(|it| it.count).sum();
             let times = reasons.iter().map(|reason| {
                 row.breaks
                     .iter()

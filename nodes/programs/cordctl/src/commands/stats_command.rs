@@ -13,7 +13,8 @@ use proto::v1::{
 use super::history_queries::{ChannelArgs, PeriodArgs};
 use crate::{
     call_statistics::{
-        DEFINITIONS, FigureRow, MESSAGE_COLUMNS, counts_or_zero, wait_quantile, with_figure_columns,
+        DEFINITIONS, FigureRow, MESSAGE_COLUMNS, counts_or_zero, note_differing_visits,
+        wait_quantile, with_figure_columns,
     },
     cli_error::CliError,
     cluster_connection::ClusterConnection,
@@ -193,7 +194,10 @@ pub(crate) async fn run(
         .sorted(response.rows.into_iter().map(|row| StatsRow(row, channel.filter())).collect())?;
     let json = json_object! { response => subject = subject_name, at_ms, complete, rows = rows };
     let asked = cluster.tenant_scope();
-    output.show_rows(&json, &rows, |page| page.row_table(asked, &rows))
+    output.show_rows(&json, &rows, |page| {
+        page.row_table(asked, &rows);
+        note_differing_visits(page, &rows);
+    })
 }
 
 fn parse_interval_minutes(text: &str) -> Result<u32, String> {
@@ -216,6 +220,10 @@ impl FigureRow for StatsRow {
 
     fn work(&self) -> Option<WorkCounts> {
         (!matches!(self.0.subject.as_str(), "number" | "region")).then(|| self.counts().work())
+    }
+
+    fn events(&self) -> [u64; 3] {
+        [self.counts().offered, self.counts().answered, self.counts().abandoned]
     }
 }
 

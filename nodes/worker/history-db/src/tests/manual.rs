@@ -5,7 +5,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use api_types::v1::{AuditRecord, CallSegment};
+use api_types::v1::{AuditRecord, ServiceLevelResult, Visit, VisitOutcome};
 
 use super::*;
 use crate::testing::TestDatabase;
@@ -81,22 +81,19 @@ async fn store_calls(db: &Database) {
     // Calls in the future stay within the query's range even if midnight passes meanwhile.
     let today_ms = now.as_millis() as u64 + 3_600_000;
     let mut records = Vec::new();
-    for (call, (tenant, start_ms, result, within_threshold, short_abandon)) in (1..).zip([
-        ("", today_ms, "answered", true, false),
-        ("", today_ms, "answered", true, false),
-        ("", today_ms, "answered", false, false),
-        ("", today_ms, "abandoned", false, false),
-        ("", today_ms, "abandoned", false, true),
-        ("", today_ms - 2 * 86_400_000, "answered", false, false),
-        ("acme", today_ms, "answered", false, false),
+    for (call, (tenant, start_ms, outcome, result)) in (1..).zip([
+        ("", today_ms, VisitOutcome::Answered, ServiceLevelResult::Met),
+        ("", today_ms, VisitOutcome::Answered, ServiceLevelResult::Met),
+        ("", today_ms, VisitOutcome::Answered, ServiceLevelResult::Missed),
+        ("", today_ms, VisitOutcome::Abandoned, ServiceLevelResult::Missed),
+        ("", today_ms, VisitOutcome::Closed, ServiceLevelResult::Excluded),
+        ("", today_ms - 2 * 86_400_000, VisitOutcome::Answered, ServiceLevelResult::Missed),
+        ("acme", today_ms, VisitOutcome::Answered, ServiceLevelResult::Missed),
     ]) {
         let mut call = answered_call(call, start_ms);
-        let stay = &mut call.segments[0];
-        (stay.within_threshold, stay.short_abandon) = (within_threshold, short_abandon);
-        stay.result = result.into();
-        // A return to the queue is not offered again, so it must not lower the service level.
-        let requeued = CallSegment { requeued: true, ..call.segments[0].clone() };
-        call.segments.extend((call.call == 3).then_some(requeued));
+        let visit =
+            Visit { outcome: outcome.into(), service_level: result.into(), ..Visit::default() };
+        call.segments[0].visit = Some(visit);
         records.push(disposition(tenant, call.call, call.ended_ms, "sale"));
         records.push(state_change(tenant, "agent1", ("absent", 0), ("ready", START_MS)));
         records.push(cdr(tenant, call));

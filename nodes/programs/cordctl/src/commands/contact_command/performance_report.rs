@@ -7,7 +7,7 @@ use proto::v1::{
 };
 
 use crate::{
-    call_statistics::{FigureRow, MESSAGE_COLUMNS, with_figure_columns},
+    call_statistics::{FigureRow, MESSAGE_COLUMNS, note_differing_visits, with_figure_columns},
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     commands::history_queries::{ChannelArgs, PeriodArgs},
@@ -139,6 +139,7 @@ pub(super) async fn run(
         let [from, until] = [report.from_ms, report.until_ms].map(time_zone::format_timestamp);
         page.line(format!("From {from} until {until} ({})", time_zone::name()));
         page.row_table(TenantScope::One, &rows);
+        note_differing_visits(page, &rows);
     })
 }
 
@@ -155,6 +156,10 @@ impl FigureRow for PerformanceRow {
 
     fn work(&self) -> Option<WorkCounts> {
         self.work
+    }
+
+    fn events(&self) -> [u64; 3] {
+        [self.offered, self.answered, self.abandoned]
     }
 }
 

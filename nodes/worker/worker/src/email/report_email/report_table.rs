@@ -1,6 +1,6 @@
 //! Builds the table of a scheduled report from its task: the columns, the rows and their total.
 
-use api_types::report_columns::{ColumnFormat, ReportColumn, RowSums};
+use api_types::report_columns::{ColumnFormat, ReportColumn};
 use proto::v1::{
     Channel, Counts, Report, ReportEmailList, ReportEmailRow, ReportEmailTask, ReportFigures,
     ReportGrouping, ReportInterval, ReportSubject, StatsReply,
@@ -87,11 +87,10 @@ impl ReportTable {
         let report = task.report.clone().unwrap_or_default();
         let stats = task.stats.clone().unwrap_or_default();
         let is_complete = stats.complete;
-        let mut columns = columns(&report);
+        let columns = columns(&report);
         let mut rows = task.rows.clone();
         if rows.is_empty() {
             rows = rows_by_name(&report, stats);
-            columns.iter_mut().for_each(|(column, _)| use_event_counter(column));
         }
 
         let has_interval = report.interval() > ReportInterval::Period;
@@ -152,6 +151,9 @@ impl ReportTable {
         let columns = list.columns.iter().map(|column| TableColumn {
             title: match column.name.as_str() {
                 "" => texts.list(&column.key).to_owned(),
+                reason if column.key == "break" => {
+                    format!("{}: {}", texts.list("break"), texts.break_reason(reason))
+                }
                 name => format!("{}: {name}", texts.list(&column.key)),
             },
             format: match column.key.as_str() {
@@ -178,6 +180,11 @@ impl ReportTable {
                 line.labels.clone()
             };
             labels.resize(list.headings.len(), String::new());
+            if let ([heading], [reason]) = (&list.headings[..], &mut labels[..])
+                && heading == "reason"
+            {
+                *reason = texts.break_reason(reason).to_owned();
+            }
             let mut current: Vec<_> =
                 line.values.iter().map(|value| u64::try_from(*value).ok()).collect();
             current.resize(list.columns.len(), None);
@@ -222,21 +229,6 @@ fn columns(report: &Report) -> Vec<(ReportColumn, bool)> {
         .into_iter()
         .filter_map(|(name, is_shown)| Some((ReportColumn::named(name)?, is_shown)));
     columns.filter(|(column, _)| column.is_of(report.of())).collect()
-}
-
-/// Gives a column the meaning that it has in a report without the settings of cluster version 16,
-/// whose recipients may process its file.
-fn use_event_counter(column: &mut ReportColumn) {
-    let value: fn(&RowSums<'_>) -> Option<u64> = match column.name {
-        "offered" => |it| Some(it.counts.offered),
-        "answered" => |it| Some(it.counts.answered),
-        "abandoned" => |it| Some(it.counts.abandoned),
-        "talk" => |it| Some(it.counts.talk_ms),
-        "hold" => |it| Some(it.counts.hold_ms),
-        "wrap_up" => |it| Some(it.counts.wrap_up_ms),
-        _ => return,
-    };
-    column.value = value;
 }
 
 /// Returns a row for each name in the statistics, followed by their total. If `report.only` is not
@@ -327,10 +319,11 @@ mod tests {
 
     #[test]
     fn only_filter_selects_exactly_the_named_rows() {
-        // A report without chosen columns keeps the event counter, whatever the visits are.
+        // The e-mail has the visits, as the page does, whatever the event counter is.
+        let visits = |offered| Some(Box::new(VisitCounts { offered, ..VisitCounts::default() }));
         let row = |name: &str, offered| IntervalRecord {
             name: name.into(),
-            counts: Some(Counts { offered, visits: Some(Box::default()), ..Counts::default() }),
+            counts: Some(Counts { offered: 99, visits: visits(offered), ..Counts::default() }),
             ..IntervalRecord::default()
         };
         let task = ReportEmailTask {

@@ -37,6 +37,11 @@ impl ReportTranslations {
         text(&self.0["lists"][key])
     }
 
+    /// Translates a break reason that Cordboard sets itself. The centre's own stay as they are.
+    pub(super) fn break_reason(self, reason: &str) -> &str {
+        self.0["break_reasons"][reason].as_str().unwrap_or(reason)
+    }
+
     pub(super) fn all(self) -> &'static str {
         text(&self.0["all"])
     }
