@@ -398,6 +398,7 @@ export interface Agent {
   site: string;
   ignore_groups: boolean;
   scim?: ScimRecord;
+  ended_credentials?: EndedCredentials;
   excluded_queues: string[];
   excluded_skills: string[];
   temporary_assignments: TemporaryAssignment[];
@@ -2608,6 +2609,11 @@ export interface EndVoiceBot {
   fault: string;
 }
 
+export interface EndedCredentials {
+  at_ms: number;
+  sip_passwords: number[];
+}
+
 export interface EraseCaller {
   voicemails: number[];
   sticky_entries: StickyEntry[];
@@ -2956,6 +2962,7 @@ export interface ForecastPublication {
   first_date: string;
   last_date: string;
   problems: string[];
+  unchanged_today: string[];
 }
 
 export interface ForecastSummary {
@@ -3407,6 +3414,13 @@ export interface ImportStatistics {
   chunk: number;
   records: string;
   until_ms: number;
+  recent: ImportedVisits[];
+}
+
+export interface ImportedVisits {
+  queue: string;
+  from_ms: number;
+  visits?: VisitCounts;
 }
 
 export interface Inbox {
@@ -3545,6 +3559,7 @@ export interface LegReport {
   codec: string;
   drop_cause: DropCause;
   sip_messages: SipLadderStep[];
+  delay_ms: number;
 }
 
 export type LegRole = 'LEG_ROLE_UNSPECIFIED' | 'LEG_ROLE_CUSTOMER' | 'LEG_ROLE_AGENT' | 'LEG_ROLE_SUPERVISOR' | 'LEG_ROLE_EXTERNAL';
@@ -3941,6 +3956,7 @@ export interface LoginPolicy {
 export interface LoseGateway {
   gateway: string;
   incarnation: number;
+  are_all_cut_off: boolean;
 }
 
 export type MachineDetection = 'MACHINE_DETECTION_UNSPECIFIED' | 'MACHINE_DETECTION_OFF' | 'MACHINE_DETECTION_HANG_UP' | 'MACHINE_DETECTION_MESSAGE' | 'MACHINE_DETECTION_ANNOUNCE';
