@@ -33,7 +33,7 @@ def confirm_states(day: Day, contacts: dict[str, Contact], findings: Findings) -
     for agent in (who for who in day.by_person if day.events(who, "logged-in") and day.events(who, "logged-out")):
         statuses = _statuses(day, agent)
         shift = Range(statuses[0].start.accepted.high, statuses[-1].end.accepted.low)
-        busy = activities[agent] + _missed_calls(day, agent)
+        busy = activities[agent] + _missed_calls(day, agent) + _unanswered_calls(day, agent)
         stored = sorted(periods[agent], key=lambda it: it[1].low)
         findings.check(f"SQL views, {agent}", _gaps(shift, [time for _, time in stored]))
         # Without star codes, nobody knows exactly when the shift began.
@@ -54,6 +54,12 @@ def _statuses(day: Day, agent: str) -> list[Activity]:
 def _missed_calls(day: Day, agent: str) -> list[Activity]:
     missed = [leg for leg in day.legs[agent] if not leg.purpose and not any(it.speaker for it in leg.heard)]
     return [Activity(agent, "reserved", ringing_start(day, leg, leg.peer), Range(leg.start, leg.end)) for leg in missed]
+
+
+def _unanswered_calls(day: Day, agent: str) -> list[Activity]:
+    """An agent is talking from the moment at which they dial, also if nobody answers."""
+    legs = [leg for leg in day.legs[agent] if leg.purpose == "outbound" and leg.connected is None]
+    return [Activity(agent, "talking", day.noticed(leg.start), day.noticed(leg.end)) for leg in legs]
 
 
 def _extent(day: Day, customer: str) -> Range:

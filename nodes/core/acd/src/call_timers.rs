@@ -20,8 +20,14 @@ pub(crate) fn set_call_timer(cx: &mut Context, key: CallKey) {
 /// Returns the call's earliest deadline.
 pub(crate) fn call_deadline(cx: &Context, call: &Call) -> Option<Timestamp> {
     if let Some(since) = call.orphaned_since {
-        return call.adopted_at.or(Some(since.saturating_add(cx.limits.orphan_timeout_ms)));
+        // A gateway that is only cut off still carries the call, and can return later than a dead one.
+        let timeout_ms = match Feature::GatewayPartitions.is_enabled(cx.cluster_version) {
+            true => cx.limits.partition_timeout_ms,
+            false => cx.limits.orphan_timeout_ms,
+        };
+        return call.adopted_at.or(Some(since.saturating_add(timeout_ms)));
     }
+
     let state = match &call.state {
         CallState::InFlow | CallState::Waiting | CallState::Ended { .. } => None,
         CallState::ExternalRouting { until, .. }

@@ -22,7 +22,9 @@ use crate::parts::Parts;
 use crate::slab_table::{CallKey, GatewayKey};
 use crate::state_machine_output::CallOutcome;
 use crate::{Name, agents, calls, ivr, leg_records, queues};
-use gateway_failover::{adopt_orphaned_calls, await_other_gateways, fail_over_calls, orphan_calls};
+use gateway_failover::{
+    adopt_orphaned_calls, await_other_gateways, fail_over_calls, fail_silent_calls, orphan_calls,
+};
 
 pub(crate) fn attach_gateway(
     cx: &mut Context<Parts>,
@@ -79,6 +81,7 @@ pub(crate) fn attach_gateway(
     if !supports_failover(cx.cluster_version) {
         fail_gateway_calls(cx, key);
     }
+    fail_silent_calls(cx, key);
     agents::drop_connection_contacts(cx, id);
     let gateway = &mut cx.gateways[key];
     gateway.previous_incarnation = std::mem::replace(&mut gateway.incarnation, incarnation);

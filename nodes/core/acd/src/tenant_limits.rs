@@ -175,6 +175,8 @@ pub struct TenantLimits {
     /// The time in milliseconds that a call whose gateway was lost waits for another gateway before
     /// it fails.
     pub orphan_timeout_ms: u64,
+    /// How long such a call still waits for its own gateway, which may only be cut off from the nodes.
+    pub partition_timeout_ms: u64,
 }
 
 impl Default for TenantLimits {
@@ -203,6 +205,7 @@ impl Default for TenantLimits {
             voicemails_max: 10_000,
             emails_in_flight_max: 8,
             orphan_timeout_ms: 60_000,
+            partition_timeout_ms: 300_000,
         }
     }
 }

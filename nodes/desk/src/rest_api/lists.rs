@@ -10,7 +10,6 @@ use serde_json::Value as Json;
 use super::{
     RestApi, body_response, convert,
     errors::ApiError,
-    fields::{Field, Format, Property},
     http_input::{HttpInput, JSON},
     paging::{self, NEXT_PAGE_TOKEN, PAGE_SIZE, PAGE_TOKEN, PageRequest},
     response_json,
@@ -19,8 +18,6 @@ use super::{
 };
 
 const CSV_UTF8: &str = "text/csv; charset=utf-8";
-/// The messages with the figures that the pages show.
-const FLATTENED: [&str; 2] = ["VisitCounts", "WorkCounts"];
 /// The size of the pages in which an export reads a list that the RPC pages.
 const EXPORT_PAGE_SIZE: u32 = 1_000;
 
@@ -88,8 +85,7 @@ pub(super) fn json_page(
 }
 
 /// Returns one page as CSV. The contact history has the same columns as in `cordctl`. Other lists
-/// have a column for each JSON property, and nested values are written as JSON. The counters of
-/// [`FLATTENED`] messages follow in columns of their own.
+/// have a column for each JSON property, and nested values are written as JSON.
 pub(super) fn csv_page(
     api: &RestApi,
     route: &Route,
@@ -102,26 +98,14 @@ pub(super) fn csv_page(
     }
     let (json, next_page_token) = json_page(api, route, list, page, reply)?;
     let properties = api.fields.properties(&list.item);
-    let mut header: Vec<String> = properties.iter().map(|it| it.name().to_owned()).collect();
-    for property in &properties {
-        if let Property::Field(Field { name, format: Format::Object(inner), .. }) = property
-            && FLATTENED.contains(&inner.name())
-        {
-            let counters = api.fields.properties(inner);
-            header.extend(counters.iter().map(|it| format!("{name}.{}", it.name())));
-        }
-    }
-
+    let header: Vec<String> = properties.iter().map(|it| it.name().to_owned()).collect();
     let cell = |value: &Json| match value {
         Json::Null => String::new(),
         Json::String(text) => text.clone(),
         other => other.to_string(),
     };
     let items = json[&list.field.name].as_array().into_iter().flatten();
-    let row = |item: &Json| {
-        header.iter().map(|path| cell(path.split('.').fold(item, |it, name| &it[name]))).collect()
-    };
-    let rows = items.map(row).collect();
+    let rows = items.map(|item| header.iter().map(|name| cell(&item[name])).collect()).collect();
     Ok(CsvPage { header, rows, next_page_token })
 }
 

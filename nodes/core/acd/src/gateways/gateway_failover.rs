@@ -75,6 +75,7 @@ pub(super) fn adopt_orphaned_calls(cx: &mut Context<Parts>, gateway: GatewayKey)
     for from in cx.gateways.keys() {
         if !cx.gateways[from].up && cx.gateways.least_loaded(&cx.calls).is_some() {
             let sip: Name = cx.gateways[from].sip.as_str().into();
+            fail_silent_calls(cx, from);
             fail_over_calls(cx, from, &sip);
         }
     }
@@ -160,14 +161,33 @@ fn clear_orphaned(cx: &mut Context, key: CallKey) {
 /// Fails an orphaned call over if its gateway has not returned with the others, and fails it if none has
 /// connected in time.
 pub(crate) fn expire_orphaned_call(cx: &mut Context<Parts>, key: CallKey) {
-    if cx.calls[key].adopted_at.take().is_some() {
-        if cx.gateways.least_loaded(&cx.calls).is_none() {
-            return call_timers::set_call_timer(cx, key);
-        }
-        let from = cx.calls[key].gateway();
-        let sip: Name = cx.gateways[from].sip.as_str().into();
-        return fail_over_calls(cx, from, &sip);
+    if cx.calls[key].adopted_at.take().is_none() {
+        return fail_orphaned_call(cx, key);
     }
+    if cx.gateways.least_loaded(&cx.calls).is_none() {
+        return call_timers::set_call_timer(cx, key);
+    }
+    let from = cx.calls[key].gateway();
+    let sip: Name = cx.gateways[from].sip.as_str().into();
+    fail_silent_calls(cx, from);
+    fail_over_calls(cx, from, &sip);
+}
+
+/// Fails those of a gateway's calls that have been orphaned for too long to be taken over. Nobody waits
+/// through that much silence.
+pub(super) fn fail_silent_calls(cx: &mut Context<Parts>, from: GatewayKey) {
+    if !Feature::GatewayPartitions.is_enabled(cx.cluster_version) {
+        return;
+    }
+    for key in cx.calls.calls_on(from).clone() {
+        let since = cx.calls.get(key).and_then(|call| call.orphaned_since);
+        if since.is_some_and(|since| cx.now.saturating_sub(since) >= cx.limits.orphan_timeout_ms) {
+            fail_orphaned_call(cx, key);
+        }
+    }
+}
+
+fn fail_orphaned_call(cx: &mut Context<Parts>, key: CallKey) {
     if cx.calls[key].awaits_callback() {
         // The caller is now waiting for a callback, which needs no gateway until it is dialled.
         // Keep the call and drop only its legs.

@@ -53,6 +53,7 @@ fn small_limits() -> TenantLimits {
         parts_per_call_max: 4,
         queues_per_call_max: 3,
         orphan_timeout_ms: 20_000,
+        partition_timeout_ms: 40_000,
         ..TenantLimits::default()
     }
 }
