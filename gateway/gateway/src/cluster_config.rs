@@ -150,6 +150,7 @@ impl ClusterConfigView {
             self.agent_sites.remove(agent);
             self.credentials_ended_at_ms.remove(agent);
         }
+
         for agent in update.credentials.iter().chain(&update.passwordless_agents) {
             match agent.site.is_empty() {
                 true => self.agent_sites.remove(&agent.agent),
@@ -172,6 +173,7 @@ impl ClusterConfigView {
             self.passwordless_agents.remove(&agent);
             self.credentials.insert(agent, ha1);
         }
+
         for prompt in std::mem::take(&mut update.prompts) {
             self.prompts.update(prompt);
         }

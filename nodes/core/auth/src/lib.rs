@@ -333,7 +333,9 @@ impl Authenticator {
         // an agent with a static contact always go to that address.
         let agent = user.agent().filter(|agent| !user.is_wallboard() && agent.contact.is_empty());
         let Some(agent) = agent else { return Ok(None) };
-        Ok(Some(self.current()?.keys.phone(agent, until_ms / 1_000)))
+        let snapshot = self.current()?;
+        let reset_at_ms = snapshot.login_passwords.reset_at_ms(&agent.name);
+        Ok(Some(snapshot.keys.phone(agent, reset_at_ms, until_ms / 1_000)))
     }
 
     /// Reloads a logged-in user's role and settings from the current configuration.

@@ -36,6 +36,11 @@ impl LoginPasswords {
         self.0.get(agent).is_some_and(|row| row.hash == LOCKED)
     }
 
+    /// Returns when an agent's login password was last reset, or 0.
+    pub fn reset_at_ms(&self, agent: &str) -> u64 {
+        self.0.get(agent).map_or(0, |row| row.reset_at_ms)
+    }
+
     /// Adds a login password, which replaces the agent's previous one.
     pub fn insert(&mut self, row: LoginPassword) {
         self.0.insert(row.agent.clone(), row);
@@ -55,8 +60,13 @@ impl LoginPasswords {
 
     /// Keeps an agent from logging in with any password until a new one is set.
     pub fn end(&mut self, tenant: &str, agent: &str, now_ms: u64) {
-        let (tenant, agent) = (tenant.to_owned(), agent.to_owned());
-        self.insert(LoginPassword { tenant, agent, hash: LOCKED.into(), set_at_ms: now_ms });
+        self.insert(LoginPassword {
+            tenant: tenant.to_owned(),
+            agent: agent.to_owned(),
+            hash: LOCKED.into(),
+            set_at_ms: now_ms,
+            reset_at_ms: self.reset_at_ms(agent),
+        });
     }
 
     /// Removes the old locks of agents who no longer exist.

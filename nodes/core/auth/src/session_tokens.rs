@@ -172,10 +172,11 @@ impl TokenSigningKeys {
     }
 
     /// Returns SIP credentials that expire at the given Unix time in seconds.
-    pub(crate) fn phone(&self, agent: &Agent, until_seconds: u64) -> PhoneLogin {
+    pub(crate) fn phone(&self, agent: &Agent, reset_at_ms: u64, until_seconds: u64) -> PhoneLogin {
         let user = phone_credentials::user(&agent.name, until_seconds);
         let ended_at_ms = agent.ended_credentials.as_ref().map_or(0, |ended| ended.at_ms);
-        let password = phone_credentials::password(&self.secret, &user, ended_at_ms);
+        let password =
+            phone_credentials::password(&self.secret, &user, ended_at_ms.max(reset_at_ms));
         PhoneLogin { user, password, ice_servers: Vec::new() }
     }
 }

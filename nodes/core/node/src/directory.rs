@@ -241,7 +241,7 @@ impl Directory {
             Some(Kind::ChangePreferences(change)) => self.change_preferences(change),
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
             Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
-            Some(Kind::SetLoginPassword(set)) => self.set_login_password(set),
+            Some(Kind::SetLoginPassword(set)) => return self.set_login_password(set),
             Some(Kind::CreatePasswordLink(create)) => self.create_password_link(create),
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
             Some(Kind::CreateApiToken(token)) => self.create_api_token(token),

@@ -242,6 +242,9 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
         ("wim", "west"),
     ];
     centre.fixture.cluster.apply(&(cases.map(|it| user(it.0)).concat() + groups))?;
+    for password in ["an-earlier-one-4711", PASSWORD] {
+        centre.fixture.cluster.apply(&user("max").replace(PASSWORD, password))?;
+    }
     // Olga leaves her unit before SCIM manages her.
     centre.fixture.cluster.apply(&user("olga").replace("team: north,", ""))?;
     let provider = ScimClient::connect(&mut centre.fixture.cluster, "main")?;
@@ -289,8 +292,11 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
     centre.fixture.cluster.query_until(&["agent", "show", "max"], |shown| {
         shown["contacts"].as_array().is_some_and(Vec::is_empty)
     })?;
-    centre.fixture.cluster.apply(&user("max"))?;
-    ensure!(!registers("max", PASSWORD), "an old file has brought the password back");
+    for password in ["an-earlier-one-4711", PASSWORD] {
+        centre.fixture.cluster.apply(&user("max").replace(PASSWORD, password))?;
+        let stored = centre.fixture.cluster.query(&["get", "agent", "max"])?.to_string();
+        ensure!(!stored.contains("ha1_md5"), "an old file has brought {password} back: {stored}");
+    }
 
     // A move keeps the SIP password that comes with it.
     let back = "{ kind: Team, name: west, unit: sales }

@@ -26,7 +26,7 @@ fn snapshot(sip_password: &str, login_hash: &str) -> AuthConfigSnapshot {
             agent,
             hash,
             set_at_ms: NOW,
-            tenant: String::new(),
+            ..LoginPassword::default()
         });
     }
     AuthConfigSnapshot {

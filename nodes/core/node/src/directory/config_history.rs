@@ -118,6 +118,12 @@ impl ConfigHistory {
         }
     }
 
+    /// Returns the stored earlier versions of all documents, oldest first.
+    pub(super) fn earlier_documents(&self) -> impl Iterator<Item = &Arc<Document>> {
+        let replaced = self.entries.iter().flat_map(|entry| &entry.replaced.documents);
+        replaced.filter_map(|(_, before)| before.as_ref())
+    }
+
     /// Removes every trace of some documents, so that no rollback brings them back.
     pub(super) fn forget(
         &mut self,

@@ -137,10 +137,12 @@ impl Directory {
         let documents = std::sync::Arc::clone(&self.documents);
         let is_rehearsal = self.is_rehearsal;
         let suspended = self.suspended_tenant_names();
+        let passwords = self.login_passwords.clone();
         Some(move || {
             let tenants = tenants.iter().map(|(name, id)| (name.as_str(), *id)).collect();
             let served = documents.documents().filter(|it| !is_withheld(&suspended, it));
             served.for_each(|document| add_to_view(&mut view, document, &tenants));
+            add_password_resets(&mut view, &passwords);
             if is_rehearsal { with_inbound_trunks(view) } else { view }
         })
     }
@@ -199,6 +201,7 @@ impl Directory {
                 removed.push(name.clone());
             }
         }
+        add_password_resets(&mut view, &self.login_passwords);
         Some(if self.is_rehearsal { with_inbound_trunks(view) } else { view })
     }
 
@@ -263,6 +266,13 @@ impl Directory {
 fn is_withheld(suspended: &BTreeSet<String>, document: &Document) -> bool {
     matches!(document.kind, Some(document::Kind::Number(_) | document::Kind::Agent(_)))
         && suspended.contains(&document.tenant)
+}
+
+/// A reset of the login password ends the passwords of a user's browser phones too.
+fn add_password_resets(view: &mut DirectoryView, passwords: &auth::LoginPasswords) {
+    for user in view.credentials.iter_mut().chain(&mut view.passwordless_agents) {
+        user.ended_at_ms = user.ended_at_ms.max(passwords.reset_at_ms(&user.agent));
+    }
 }
 
 /// Leaves the gateways no way to reach a carrier, so that they neither register nor dial.

@@ -7,7 +7,7 @@ use proto::v1::{
     document,
 };
 
-use super::{Directory, INVALID_LINK, reject};
+use super::{Directory, INVALID_LINK, gateway_config_view::GatewayConfigPart, reject};
 
 /// The reason for refusing an operator's change of a privileged user's login password.
 pub const OPERATOR_REFUSAL: &str = "only an admin may change the password of a supervisor, auditor or admin, or of an emergency account";
@@ -20,8 +20,12 @@ pub const fn is_privileged(role: UserRole) -> bool {
 
 impl Directory {
     /// Sets or clears a login password and ends the user's sessions. The permissions are checked
-    /// here, because the replica of the node that proposed the entry may have been out of date.
-    pub(super) fn set_login_password(&mut self, set: SetLoginPassword) -> Result<(), Rejection> {
+    /// here, because the replica of the node that proposed the entry may have been out of date. Returns
+    /// what the gateways must reload.
+    pub(super) fn set_login_password(
+        &mut self,
+        set: SetLoginPassword,
+    ) -> Result<Vec<GatewayConfigPart>, Rejection> {
         let why = "login passwords require cluster version 14; run `cordctl upgrade finish`";
         self.require(Feature::LoginPasswords, why)?;
         let SetLoginPassword {
@@ -45,17 +49,25 @@ impl Directory {
             self.revoked_sessions.revoke_with_grace(&agent, session, self.at_ms);
         }
         self.password_links.remove(&agent);
+
+        let last_reset_ms = self.login_passwords.reset_at_ms(&agent);
+        let is_reset = session == 0 && Feature::UserIdentities.is_enabled(self.cluster_version);
         if hash.is_empty() {
             self.login_passwords.remove(&agent);
         } else {
             self.login_passwords.insert(LoginPassword {
                 tenant,
-                agent,
+                agent: agent.clone(),
                 hash,
                 set_at_ms: self.at_ms,
+                reset_at_ms: if is_reset { self.at_ms } else { last_reset_ms },
             });
         }
-        Ok(())
+        if self.login_passwords.reset_at_ms(&agent) == last_reset_ms {
+            return Ok(Vec::new());
+        }
+        self.changes += 1;
+        Ok(vec![GatewayConfigPart::Agent(agent)])
     }
 
     /// Returns the user whose password a client wants to set, if the client may set it.
@@ -148,6 +160,27 @@ mod tests {
         assert_eq!(hash_of_anna(&restored), Some("first"));
         apply(&mut restored, Kind::SetLoginPassword(set(""))).expect("the password is cleared");
         assert_eq!(hash_of_anna(&restored), None);
+    }
+
+    #[test]
+    fn only_a_reset_changes_the_browser_phones_password() {
+        let mut directory = at_cluster_version(Feature::UserIdentities.since());
+        put_anna(&mut directory, UserRole::Agent);
+        directory.at_ms = 1_000;
+        let base = directory.revision();
+        let parts = directory.execute_and_track(Some(Kind::SetLoginPassword(set("first"))), None);
+        parts.expect("the password is set");
+        let ended_at_ms = |view: Option<proto::v1::DirectoryView>| {
+            let view = view.expect("there is a view");
+            view.credentials.iter().chain(&view.passwordless_agents).map(|it| it.ended_at_ms).max()
+        };
+        assert_eq!(ended_at_ms(directory.view_since(base, &[])), Some(1_000));
+
+        directory.at_ms = 2_000;
+        let session_epoch = directory.revoked_sessions.epoch("anna");
+        let own = SetLoginPassword { session: 7, session_epoch, ..set("second") };
+        assert!(directory.set_login_password(own).expect("the password is set").is_empty());
+        assert_eq!(ended_at_ms(directory.view(&[])), Some(1_000));
     }
 
     #[test]

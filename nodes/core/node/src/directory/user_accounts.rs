@@ -179,7 +179,20 @@ impl Directory {
         let changed = changes.iter().filter_map(|change| change.after.as_ref());
         let mut parts = Vec::new();
         let mut descriptions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for (new, reason) in config::unit_departures(before, &after, changed) {
+        let departures = config::unit_departures(before, &after, changed);
+        // The unit's admins may know each earlier SIP password, and an old export may have it.
+        let mut earlier: BTreeMap<&str, Vec<Arc<Document>>> = departures
+            .iter()
+            .filter_map(|it| Some((agent_in(it.0)?.name.as_str(), Vec::new())))
+            .collect();
+        for document in
+            self.config_history.earlier_documents().take_while(|_| !departures.is_empty())
+        {
+            let versions = agent_in(document).and_then(|it| earlier.get_mut(it.name.as_str()));
+            versions.into_iter().for_each(|it| it.push(Arc::clone(document)));
+        }
+
+        for (new, reason) in departures {
             let old = config::key(new).and_then(|key| agent_in(before.get(&key)?));
             let Some(old @ Agent { name, .. }) = old else { continue };
             let has_login_password = self.login_passwords.get(&new.tenant, name).is_some()
@@ -189,7 +202,8 @@ impl Directory {
             self.password_links.remove(name);
             self.accounts.totp_seeds.remove(name);
             self.revoked_sessions.revoke(name.clone(), 0, self.at_ms);
-            self.end_phone_credentials(old, new);
+            let versions = earlier[name.as_str()].iter().filter_map(|it| agent_in(it));
+            self.end_phone_credentials(old, &Vec::from_iter(versions.chain([old])), new);
             parts.push(GatewayConfigPart::Agent(name.clone()));
 
             let ended = match (has_login_password, !old.ha1_md5.is_empty()) {
@@ -205,9 +219,8 @@ impl Directory {
         parts
     }
 
-    /// Ends a user's SIP password, unless the change has set a new one, and their browser phone's.
-    fn end_phone_credentials(&mut self, old: &Agent, new: &Document) {
-        let document = config::end_credentials(old, new, self.at_ms);
+    fn end_phone_credentials(&mut self, old: &Agent, earlier: &[&Agent], new: &Document) {
+        let document = config::end_credentials(old, earlier, new, self.at_ms);
         Arc::make_mut(&mut self.documents).put(&Arc::new(document));
     }
 
@@ -283,13 +296,12 @@ impl Directory {
                     self.login_passwords.end(tenant, name, self.at_ms);
                     self.accounts.totp_seeds.remove(name);
                 }
-                // Such a reactivation has dropped the SIP password, and the gateways reload the user.
-                if let Some(user) = &change.after
-                    && old.deactivated
-                    && !new.deactivated
-                    && (has_policy || new.scim.is_some() && new.ha1_md5.is_empty())
+                // The gateways reload a reactivated user, whose SIP password the change may have dropped.
+                if let Some(user) =
+                    change.after.as_ref().filter(|_| old.deactivated && !new.deactivated)
                 {
-                    self.end_phone_credentials(old, user);
+                    let dropped = new.ha1_md5.is_empty().then_some(old);
+                    self.end_phone_credentials(old, dropped.as_slice(), user);
                 }
             }
             ([Some(_), None], None) => {}

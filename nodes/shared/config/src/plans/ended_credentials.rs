@@ -11,8 +11,8 @@ use crate::model::{
     parsed_document::{ParsedDocument, field_error},
 };
 
-/// Each SIP password has two digests, so a user's last eight ended passwords are recognised.
-const FINGERPRINTS_MAX: usize = 16;
+/// Each SIP password has two digests, so a user's last 16 ended passwords are recognised.
+const FINGERPRINTS_MAX: usize = 32;
 /// The most users whom one warning names.
 const NAMES_MAX: usize = 10;
 
@@ -73,12 +73,16 @@ fn departure<'a>(
     has_new_rights.then_some(UnitDeparture::NewRights)
 }
 
-/// Returns `new` with the credentials of `old` ended. It keeps a SIP password that is new.
+/// Returns a user with their browser phones' passwords ended, and the SIP passwords of some `earlier`
+/// versions, which are oldest first. `old` is the version before this change.
 #[must_use]
-pub fn end_credentials(old: &Agent, new: &Document, now_ms: u64) -> Document {
+pub fn end_credentials(old: &Agent, earlier: &[&Agent], new: &Document, now_ms: u64) -> Document {
     let mut ended = old.ended_credentials.clone().unwrap_or_default();
     ended.at_ms = now_ms.max(ended.at_ms + 1);
-    ended.sip_passwords.extend(fingerprints(old));
+    for fingerprint in earlier.iter().flat_map(|it| fingerprints(it)) {
+        ended.sip_passwords.retain(|it| *it != fingerprint);
+        ended.sip_passwords.push(fingerprint);
+    }
     ended.sip_passwords.drain(..ended.sip_passwords.len().saturating_sub(FINGERPRINTS_MAX));
 
     let mut document = new.clone();
@@ -178,7 +182,7 @@ mod tests {
 
     fn ended(store: &DocumentStore) -> DocumentStore {
         let (document, agent) = tom(store);
-        [end_credentials(agent, document, 1_000)].into_iter().collect()
+        [end_credentials(agent, &[agent], document, 1_000)].into_iter().collect()
     }
 
     #[test]
