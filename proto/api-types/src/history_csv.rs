@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use prost::Message as _;
 
 use crate::{
-    csv,
+    Fields, Value, csv,
     v1::{
         AgentActivity, ContactRecord, ContactReport, ContactReportRow, ContactSegment,
         ListAgentActivityResponse, PerformanceReport, PerformanceRow, SearchContactsResponse,
@@ -133,10 +133,29 @@ impl CsvPage {
             "GetContactReport" => Self::report(&ContactReport::decode(response).ok()?),
             "GetPerformanceReport" => {
                 let page = PerformanceReport::decode(response).ok()?;
-                Self::new(PERFORMANCE_COLUMNS, &page.rows, &page.next_page_token)
+                let mut csv = Self::new(PERFORMANCE_COLUMNS, &page.rows, &page.next_page_token);
+                csv.add_counters("visits", page.rows.iter().map(|row| row.visits));
+                csv.add_counters("work", page.rows.iter().map(|row| row.work));
+                csv
             }
             _ => return None,
         })
+    }
+
+    /// Adds a column such as `visits.offered` for each counter of a message that each row may have.
+    fn add_counters<T: Fields + Default>(
+        &mut self,
+        name: &str,
+        messages: impl Iterator<Item = Option<T>>,
+    ) {
+        let fields = T::default().fields();
+        self.header.extend(fields.iter().map(|field| format!("{name}.{}", field.name)));
+        for (row, message) in self.rows.iter_mut().zip(messages) {
+            row.extend((0..fields.len()).map(|at| match message.as_ref().map(|it| it.get(at)) {
+                Some(Value::Number(count)) => count.to_string(),
+                _ => String::new(),
+            }));
+        }
     }
 
     /// Returns one row for each contact.

@@ -23,7 +23,7 @@ export const t = defineMessages({
     (first: string, last: string) => `Прогноз с ${first} по ${last} сохранится в нынешнем виде. Для прошедших дней будут показаны этот прогноз и его ошибка. Пока день не начался, его можно опубликовать заново.`,
   ],
   done: ['The forecast was published.', 'Die Prognose wurde veröffentlicht.', 'Прогноз опубликован.'],
-  todayStays: ['Today keeps its earlier one.', 'Für heute bleibt die frühere gültig.', 'На сегодня остаётся прежний прогноз.'],
+  todayStays: ['Today keeps its earlier forecast.', 'Für heute bleibt die frühere Prognose gültig.', 'На сегодня остаётся прежний прогноз.'],
   doneForAll: [
     (queues: string, skipped: string) => `Queues published: ${queues}. Queues without a forecast: ${skipped}.`,
     (queues: string, skipped: string) => `Veröffentlichte Warteschlangen: ${queues}. Ohne Prognose: ${skipped}.`,
@@ -53,7 +53,7 @@ export function PublishButton({ queue = '', filters, onPublished }: { queue?: st
     if (!await confirmAction({ title, text: t.help(formatDate(first), formatDate(last)), action })) return;
     const { queues, problems, unchanged_today: unchanged } = await rpc('Forecasts/PublishForecast', { queue, date: first, days: countDays(first, last) }, slowRequest());
     const done = queue ? t.done : t.doneForAll(formatNumber(queues.length), formatNumber(problems.length));
-    showToast(unchanged.length ? `${done} ${t.todayStays}` : done);
+    showToast([last > filters.today || queues.length > unchanged.length ? done : '', unchanged.length ? t.todayStays : ''].join(' ').trim());
     onPublished?.();
   }
   return <Button onClick={() => withErrorToast(publish)}>{action}</Button>;

@@ -1,7 +1,7 @@
 // One agent's day: when they deviated from the plan, and the form that changes their shift.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { rpc } from '../api/client.ts';
+import { ApiError, rpc } from '../api/client.ts';
 import type { AgentStatePeriod } from '../api/types.ts';
 import { locale } from '../i18n.ts';
 import { t as reports } from '../reports/messages.ts';
@@ -85,11 +85,7 @@ function ShiftForm(props: ShiftFormProps): VNode {
     setSaving(true);
     try {
       const current = await rpc('Shifts/ListShifts', { agent, date, days: 1 }, slowRequest());
-      if (!isSameShift(current.shifts, stored)) {
-        onClose(true);
-        showToast(t.changedMeanwhile);
-        return;
-      }
+      if (!isSameShift(current.shifts, stored)) throw new ApiError('Aborted', t.changedMeanwhile);
       await rpc('Shifts/ImportShifts', { agent, date, shifts: shiftRows(agent, date, rows, stored) }, slowRequest());
       onClose(true);
       showToast(t.shiftSaved);
@@ -100,7 +96,7 @@ function ShiftForm(props: ShiftFormProps): VNode {
   }
 
   return (
-    <FormDialog title={title} action={common.save} wide error={error} isSaving={isSaving} onClose={() => isSaving || onClose()} onSubmit={save}>
+    <FormDialog title={title} action={common.save} wide error={error} isSaving={isSaving} onClose={() => isSaving || onClose(Boolean(error))} onSubmit={save}>
       <Day {...props} />
       {shifts.length > 1 && <SelectField label={t.shiftThatStarts} value={date} options={shifts.map((it) => [it.date, formatDate(it.date)] as const)} onChange={onChoose} />}
       <fieldset class="shift-rows">

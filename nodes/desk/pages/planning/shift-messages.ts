@@ -38,9 +38,9 @@ export const t = defineMessages({
   markSick: ['Mark as sick', 'Krank melden', 'Отметить больничный'],
   shiftThatStarts: ['Shift that starts on', 'Schicht mit Beginn am', 'Смена с началом'],
   changedMeanwhile: [
-    'Your change was not saved, because somebody else has just changed this shift. Open it again.',
-    'Ihre Änderung wurde nicht gespeichert, weil jemand diese Schicht gerade geändert hat. Öffnen Sie sie erneut.',
-    'Изменение не сохранено: эту смену только что изменил кто-то другой. Откройте её снова.',
+    'Your change was not saved, because somebody else has just changed this shift. Cancel, and open it again.',
+    'Ihre Änderung wurde nicht gespeichert, weil jemand diese Schicht gerade geändert hat. Brechen Sie ab und öffnen Sie sie erneut.',
+    'Изменение не сохранено: эту смену только что изменил кто-то другой. Отмените и откройте её снова.',
   ],
   deleteNeedsNoTeam: [
     'Shifts can be deleted for one agent or for all, but not for a team.',

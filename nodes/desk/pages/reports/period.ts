@@ -52,10 +52,10 @@ export function lengthInDays({ first, last }: DateRange): number {
   return countDays(first, last);
 }
 
-/** Returns by how many days the compared period lies back. A week or a month that has begun is compared with the start of the one before. */
+/** Returns by how many days the compared period lies back. A week or a month is compared with the start of the one before, unless they would overlap. */
 export function comparedDaysAgo(period: Period, comparison: 'none' | 'previous' | 'week' | '4-weeks' | 'year'): number {
   const lastMonthDays = Number(addDays(period.first, -1).slice(8));
-  const previous = Math.max(lengthInDays(period), period.preset === 'this-week' ? 7 : period.preset === 'this-month' ? lastMonthDays : 0);
+  const previous = Math.max(lengthInDays(period), period.preset === 'this-week' ? 7 : period.preset?.endsWith('-month') ? lastMonthDays : 0);
   return { none: 0, previous, week: 7, '4-weeks': 28, year: 364 }[comparison];
 }
 

@@ -47,7 +47,7 @@ export const PAGE_SIZE = 25;
 /** The pixels that the overview needs apart from its rows, with a line of alerts. */
 const OVERVIEW_HEIGHT_USED = 500;
 const OVERVIEW_ROW_HEIGHT = 29;
-const OVERVIEW_ROWS_MIN = 13;
+const OVERVIEW_ROWS_MIN = 7;
 /** Rows cross thresholds without a server update, so the table is also rendered at this interval. */
 const REFRESH_MS = 1000;
 

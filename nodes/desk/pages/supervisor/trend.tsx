@@ -28,6 +28,8 @@ import { halfHoursOf, useForecastCalls, useOfferedCalls } from './trend-data.ts'
 const UNPUBLISHED_QUEUES_MAX = 25;
 const CHART_HEIGHT = 122;
 const TICK_MS = 3 * HOUR_MS;
+/** A label beyond this share of the axis would be cut off. */
+const TICKS_END = 0.88;
 const BUSY_CALLS_MIN = 0.1;
 
 const collator = new Intl.Collator(locale, { numeric: true });
@@ -100,7 +102,7 @@ function busyHalfHours(expected: readonly number[], offered: readonly number[]):
 }
 
 function axisOf(starts: number[]): { labels: string[], ticks: [number, string][] } {
-  const ticks = starts.flatMap((startMs, index): [number, string][] => wallClockMs(startMs, timeZone()) % TICK_MS ? [] : [[index, formatTime(startMs)]]);
+  const ticks = starts.flatMap((startMs, index): [number, string][] => wallClockMs(startMs, timeZone()) % TICK_MS || index > starts.length * TICKS_END ? [] : [[index, formatTime(startMs)]]);
   return { labels: starts.map(formatTime), ticks };
 }
 

@@ -1,6 +1,6 @@
 //! Reads the times of an import, which may name their time zone: `2027-03-02 09:00[Asia/Manila]`.
 
-use std::collections::{HashMap, hash_map::Entry};
+use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use crate::{
     calendar::{Calendar, WrittenTime},
@@ -11,11 +11,13 @@ use crate::{
 pub(crate) struct ImportTimes<'a> {
     pub(crate) tenant: &'a Calendar,
     zones: HashMap<String, Calendar>,
+    /// True once a local time has had no zone of its own.
+    uses_tenant: bool,
 }
 
 impl<'a> ImportTimes<'a> {
     pub(crate) fn new(tenant: &'a Calendar) -> Self {
-        Self { tenant, zones: HashMap::new() }
+        Self { tenant, zones: HashMap::new(), uses_tenant: false }
     }
 
     pub(crate) fn parse(&mut self, text: &str) -> Result<WrittenTime, String> {
@@ -27,8 +29,9 @@ impl<'a> ImportTimes<'a> {
     pub(crate) fn split<'t>(&mut self, text: &'t str) -> Result<(&Calendar, &'t str), String> {
         let zoned = text.trim().strip_suffix(']').and_then(|it| it.split_once('['));
         // A time with a UTC offset does not need its zone.
-        let Some((local, zone)) = zoned.filter(|_| text.trim().parse::<jiff::Timestamp>().is_err())
-        else {
+        let is_local = text.trim().parse::<jiff::Timestamp>().is_err();
+        let Some((local, zone)) = zoned.filter(|_| is_local) else {
+            self.uses_tenant |= is_local;
             return Ok((self.tenant, text));
         };
         let calendar = match self.zones.entry(zone.to_owned()) {
@@ -43,9 +46,9 @@ impl<'a> ImportTimes<'a> {
 
     /// Names the zones in which local times were read.
     pub(crate) fn zone_names(&self) -> String {
-        let mut names = Vec::from_iter(self.zones.keys().cloned());
-        names.sort();
-        if names.is_empty() { self.tenant.zone_name.clone() } else { crate::some_of(&names, ", ") }
+        let tenant = (self.uses_tenant || self.zones.is_empty()).then_some(&self.tenant.zone_name);
+        let names = BTreeSet::from_iter(self.zones.keys().chain(tenant).cloned());
+        crate::some_of(&Vec::from_iter(names), ", ")
     }
 }
 

@@ -432,6 +432,10 @@ fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> any
     api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 3)?;
     api.check("GET /reports/performance?from=yesterday&interval=30m", "/total/offered", 3)?;
     api.expect(400, "GET /reports/performance?interval=5m")?;
+    let csv = api.send("GET /reports/performance?from=yesterday&format=csv")?.text;
+    let column = csv.split(',').position(|it| it == "visits.offered");
+    let offered = column.and_then(|at| csv.lines().nth(1)?.split(',').nth(at));
+    ensure!(offered == Some("3"), "{csv}");
     api.check("GET /contacts?result=voicemail", "/contacts/0/number", "5001")?;
     api.check(
         "GET /reports/agent-activity?agent=anna&kind=session",

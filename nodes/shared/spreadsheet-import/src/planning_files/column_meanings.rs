@@ -94,7 +94,7 @@ pub(super) const HISTORY: FileFormat = FileFormat {
         (Column::CallId, "call id,contact id,conversation id,interaction id,unique id"),
     ],
     decisive_words: "timezone zeitzone mediatype",
-    decisive_values: "am pm",
+    decisive_values: "am pm a.m. p.m.",
     doubtful_words: "direction channel media offset utc",
     grid: [Column::Start, Column::Calls],
     description: "start and calls, and optionally queue and aht_seconds",
@@ -137,8 +137,8 @@ pub(super) const SHIFTS: FileFormat = FileFormat {
     ],
     decisive_words: "timezone zeitzone exception absence absent abwesenheit timeoff vacation holiday \
                      leave sickness sick pto urlaub krank",
-    decisive_values: "am pm vacation holiday leave pto sick training meeting coaching lunch break \
-                      urlaub krank schulung",
+    decisive_values: "am pm a.m. p.m. vacation vac holiday leave pto sick training meeting coaching \
+                      lunch break urlaub krank schulung",
     doubtful_words: "status break lunch meal pause cancel approv label queue channel media offset",
     grid: [Column::Agent, Column::Start],
     description: "agent, start and end, and optionally date and activity",

@@ -1,6 +1,6 @@
 //! Reads the intervals of a history file.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 
 use serde::Serialize;
 
@@ -78,7 +78,7 @@ pub fn read_history(
     let mut lengths = BTreeSet::new();
     let mut has_time_of_day = false;
 
-    let is_subtotal = subtotals(&rows);
+    let is_subtotal = subtotals(&rows, &numbers);
     for row in &rows {
         if is_subtotal(row) {
             findings.add(row, "skipped as a total of the other rows of its interval");
@@ -173,14 +173,25 @@ impl<'a> IntervalSums<'a> {
     }
 }
 
-/// Returns a test for rows such as that of the language "All". Such a row counts if it is alone.
-fn subtotals<'a>(rows: &[DataRow<'a>]) -> impl Fn(&DataRow<'a>) -> bool + use<'a> {
+/// Returns a test for rows such as that of the language "All". Such a row counts if it is alone. Rows
+/// with an empty breakdown are subtotals too, if each of them equals the sum of the others.
+fn subtotals<'a>(
+    rows: &[DataRow<'a>],
+    numbers: &NumberReader,
+) -> impl Fn(&DataRow<'a>) -> bool + use<'a> {
     let interval = |row: &DataRow<'a>| {
         [Column::Queue, Column::MediaType, Column::Date, Column::Start].map(|it| row.text(it))
     };
-    let parts = rows.iter().filter(|row| row.has_column(Column::Breakdown) && !row.is_subtotal());
-    let divided: HashSet<[&str; 4]> = parts.map(interval).collect();
-    move |row| row.is_subtotal() && divided.contains(&interval(row))
+    let calls = |row| read_count(row, Column::Calls, numbers).ok().flatten().unwrap_or(0.0);
+    let is_blank = |row: &DataRow<'a>| row.cell(Column::Breakdown).is_none();
+    let mut sums: HashMap<[&str; 4], f64> = HashMap::new();
+    for part in rows.iter().filter(|row| !is_blank(row) && !row.is_subtotal()) {
+        *sums.entry(interval(part)).or_default() += calls(part);
+    }
+
+    let mut blanks = rows.iter().filter(|row| is_blank(row));
+    let are_sums = blanks.all(|row| sums.get(&interval(row)).is_none_or(|sum| *sum == calls(row)));
+    move |row| (row.is_subtotal() || are_sums && is_blank(row)) && sums.contains_key(&interval(row))
 }
 
 /// Returns the queue for a file that does not name several, and warns if the file suggests another.

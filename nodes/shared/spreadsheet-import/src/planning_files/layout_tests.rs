@@ -162,7 +162,7 @@ fn values_of_an_unknown_column_can_stop_an_import() {
         let (header, value) = column.split_once('=').expect("a pair");
         format!("agent,start,end,calls,{header}\nanna,2027-01-14 09:00,17:00,1,{value}")
     };
-    for column in ["Code=Vacation", "Segment= training", "Half=PM"] {
+    for column in ["Code=Vacation", "Segment= training", "Half=p.m.", "Note=Sick leave"] {
         let error = read_shifts(&file(text(column)), &of_queue()).expect_err(column);
         assert!(error.message.contains("could change what the rows mean"), "{error:?}");
     }
@@ -202,9 +202,14 @@ fn subtotals_are_not_added_to_their_parts() {
     let text = "Queue,Date,Time,Language,Calls
                 q,2026-05-04,09:00,DE,10\nq,2026-05-04,09:00,EN,10\nq,2026-05-04,09:00,All,20
                 q,2026-05-04,09:30,Total,7\nq,2026-05-04,09:30,DE,7
-                q,2026-05-04,10:00,All,5\nq Total,,,,32";
-    let calls = ["09:00:00|20", "09:30:00|7", "10:00:00|5"];
-    assert_eq!(history(text, &of_queue()), calls.map(|it| format!("||2026-05-04 {it}|0")));
+                q,2026-05-04,10:00,All,5\nTotal for q,,,,32";
+    let calls =
+        ["09:00:00|20", "09:30:00|7", "10:00:00|5"].map(|it| format!("||2026-05-04 {it}|0"));
+    for label in ["All", "(All)", "All languages", ""] {
+        assert_eq!(history(&text.replace("All", label), &of_queue()), calls, "{label}");
+    }
+    let unknown_language = text.replace("All,20", ",3");
+    assert_eq!(history(&unknown_language, &of_queue())[0], "||2026-05-04 09:00:00|23|0");
 }
 
 #[test]

@@ -166,7 +166,7 @@ impl<'a> RowCollector<'a, '_> {
             } else {
                 row.check_width(width)?;
                 if row.has_column(Column::TimeZone) && row.cell(Column::TimeZone).is_none() {
-                    self.findings.add(&row, "the time zone is empty, so that of the file applies");
+                    self.findings.add(&row, "the time zone is empty, so the one that you choose for the file applies, or else the centre's");
                 }
                 self.add_row(&row, &dates)?;
             }
@@ -223,8 +223,11 @@ impl<'a> DataRow<'a> {
 
     /// Returns true if the breakdown says that the row sums up others of its interval.
     pub(super) fn is_subtotal(&self) -> bool {
-        let is_all = |text: &str| ["all", "alle"].iter().any(|it| it.eq_ignore_ascii_case(text));
-        self.cells(Column::Breakdown).any(|cell| is_all(cell.text) || is_total_label(cell.text))
+        self.cells(Column::Breakdown).any(|cell| {
+            let mut words = cell.text.split(|it: char| !it.is_alphabetic());
+            let first = words.find(|it| !it.is_empty()).unwrap_or_default();
+            ["all", "alle"].iter().any(|it| it.eq_ignore_ascii_case(first)) || is_total_label(first)
+        })
     }
 
     pub(super) fn text(&self, column: Column) -> &'a str {
@@ -261,12 +264,9 @@ impl<'a> DataRow<'a> {
     fn is_total(&self) -> bool {
         let is_time = |column| self.cell(column).map(|cell| time_syntax::parse(cell).is_some());
         // A pivot table calls the subtotal of Sales "Sales Total".
-        let is_label = |text: &str| {
-            is_total_label(text)
-                || text.trim().rsplit_once(' ').is_some_and(|it| is_total_label(it.1))
-                    && self.cell(Column::Start).is_none()
-                    && self.cell(Column::Date).is_none()
-        };
+        let has_no_time = self.cell(Column::Start).is_none() && self.cell(Column::Date).is_none();
+        let is_label =
+            |text: &str| is_total_label(text) || has_no_time && text.split(' ').any(is_total_label);
         self.row.cells().any(|(_, cell)| is_label(cell.text))
             && (is_time(Column::Start) != Some(true) || is_time(Column::Date) == Some(false))
     }

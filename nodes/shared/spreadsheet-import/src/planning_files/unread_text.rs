@@ -46,8 +46,10 @@ pub(super) fn check_columns(
     let mut filled: BTreeMap<usize, bool> = BTreeMap::new();
     for (index, cell) in (layout.body..table.row_count()).flat_map(|at| table.row(at).cells()) {
         if !is_negation(cell.text) {
-            *filled.entry(index).or_default() |=
-                values.iter().any(|it| it.eq_ignore_ascii_case(cell.text.trim()));
+            // A longer text is a remark.
+            let mut words = cell.text.split_whitespace();
+            *filled.entry(index).or_default() |= words.clone().nth(2).is_none()
+                && words.any(|word| values.iter().any(|it| it.eq_ignore_ascii_case(word)));
         }
     }
     filled.retain(|index, _| !is_read(*index));
@@ -58,7 +60,8 @@ pub(super) fn check_columns(
         match filled.get(&index) {
             Some(is_decisive) if *is_decisive || mentions(title, format.decisive_words) => {
                 return Err(format!(
-                    "{location}: column {} could change what the rows mean; map it, or choose to ignore it",
+                    "{location}: column {} could change what the rows mean; map it, join it with the \
+                     column that it belongs to, or choose to ignore it",
                     quote(title)
                 ));
             }

@@ -124,6 +124,7 @@ mod tests {
             .chain(subjects.map(|key| format!(".subjects.{key}")))
             .chain(COLUMNS.iter().map(|column| format!(".columns.{}", column.name)))
             .chain(keys(".lists", &CATALOGUES[0]["lists"]))
+            .chain(keys(".break_reasons", &CATALOGUES[0]["break_reasons"]))
             .chain(email.map(|key| format!(".email.{key}")))
             .collect();
         for catalogue in CATALOGUES.iter() {
