@@ -69,9 +69,11 @@ async function pageThroughAgents(page) {
   await text(firstRow, 'Colleague 1100');
   await agents.getByRole('button', { name: 'Agent', exact: true }).press('Enter');
   await text(firstRow, 'Anna Lindqvist');
+  // A page has as many rows as fit the window.
+  const size = await agents.getByRole('rowheader').count();
   await agents.getByRole('button', { name: 'Next page' }).press('Enter');
-  await text(agents, '26–50 / 1,202');
-  await text(firstRow, 'Colleague 25');
+  await text(agents, `${size + 1}–${2 * size} / 1,202`);
+  await text(firstRow, `Colleague ${size}`);
   // A row that has scrolled under the page's header would count as too small a target.
   await page.evaluate(() => scrollTo(0, 0));
   await assertAccessible(page, 'large-supervisor');

@@ -257,8 +257,9 @@ await runScenario(async () => {
     await waitForRow(page, 'Details', /^Sales 1 1/);
     assert.equal(await page.locator('.reports-headline').first().innerText(), '1');
     await page.goto(`${home}/#reports/outcomes?names=sales,odd`);
-    await waitVisible(page.getByRole('alert').first());
-    assert.equal(await region(page, 'Details').count(), 0);
+    // A colleague's link also names a queue that he may not see, whose calls are left out.
+    await waitForRow(page, 'Details', /^Sales 1 1 0 0 0 0 /);
+    assert.equal(await page.locator('.reports-headline').first().innerText(), '1');
     await checkHeatMap(page, 1);
     await openTab(page, 'Agent activity');
     await waitForRow(page, 'Logins, logouts and breaks', 'Anna Lindqvist');

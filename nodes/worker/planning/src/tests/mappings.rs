@@ -143,7 +143,10 @@ async fn rows_keep_their_time_zone_and_a_single_change_touches_no_other_shift() 
         anna, 2027-03-05 05:00[Asia/Manila], 2027-03-05 13:00[Asia/Manila]
         kim, 2027-03-04 00:00, 2027-03-07 00:00, Vacation";
     let summary = fixture.import_shifts(shifts).await.expect("valid shifts");
-    assert_eq!((&*summary.time_zone, &*summary.last_date), ("Asia/Manila", "2027-03-06"));
+    assert_eq!(
+        (&*summary.time_zone, &*summary.last_date),
+        ("Asia/Manila, Europe/Berlin", "2027-03-06")
+    );
     let request = AgentDaysRequest { days: 7, ..Default::default() };
     let (list, _) = fixture.ask(planning::ListShifts(request)).await.expect("a list");
     assert_eq!(
