@@ -6,14 +6,15 @@ from itertools import pairwise
 
 from calls import ringing_start, status_changes
 from contacts import unix_ms
-from facts import Activity, Contact
+from facts import WRAP_UPS_MS, Activity, Contact
 from findings import Findings
-from ledger import Day, Range
+from ledger import TOLERANCE_MS, Day, Range
 
 # Each agent's states with their periods.
 Periods = dict[str, list[tuple[str, Range]]]
 
 STATUSES = ("logged-out", "not-ready", "ready")
+GATEWAY_STOPS = ("gateway-drain", "gateway-sigterm", "gateway-sigkill", "rolling-restart")
 
 
 def confirm_states(day: Day, contacts: dict[str, Contact], findings: Findings) -> Periods:
@@ -38,7 +39,7 @@ def confirm_states(day: Day, contacts: dict[str, Contact], findings: Findings) -
         findings.check(f"SQL views, {agent}", _gaps(shift, [time for _, time in stored]))
         # Without star codes, nobody knows exactly when the shift began.
         has_star_codes = any(leg.purpose == "star-code" for leg in day.legs[agent])
-        unseen = unknown if has_star_codes else [*unknown, Range(0, shift.low)]
+        unseen = unknown + _lost_connections(day, agent) + ([] if has_star_codes else [Range(0, shift.low)])
         for state, time in stored:
             parts = _without(time, unseen)
             if state != "logged-out" or shift.low < time.low < shift.high:
@@ -59,12 +60,24 @@ def _missed_calls(day: Day, agent: str) -> list[Activity]:
 def _unanswered_calls(day: Day, agent: str) -> list[Activity]:
     """An agent is talking from the moment at which they dial, also if nobody answers."""
     legs = [leg for leg in day.legs[agent] if leg.purpose == "outbound" and leg.connected is None]
+    # A call to a gateway that has been killed never reaches the centre.
+    legs = [leg for leg in legs if not any(it.low <= leg.start <= it.high for it in day.failovers)]
     return [Activity(agent, "talking", day.noticed(leg.start), day.noticed(leg.end)) for leg in legs]
 
 
+def _lost_connections(day: Day, agent: str) -> list[Range]:
+    """Returns the offers and pauses of an agent whose phone could not ring, because its gateway had just stopped."""
+    stops = [time for fault, time in day.faults if fault in GATEWAY_STOPS]
+    rows = (it for it in day.reports["SQL agent_states"] if it["agent"] == agent and it.get("reason") == "unreachable")
+    pauses = [Range(unix_ms(it["started_at"]) - TOLERANCE_MS, unix_ms(it["ended_at"])) for it in rows if it["ended_at"]]
+    return [it for it in pauses if any(stop.low <= it.low + TOLERANCE_MS <= stop.high for stop in stops)]
+
+
 def _extent(day: Day, customer: str) -> Range:
+    """Returns the period of a customer's calls, with the wrap-up that may follow."""
     legs = [leg for legs in day.legs.values() for leg in legs if customer in (leg.who, leg.peer)]
-    return Range(min(leg.start for leg in legs), max(leg.end for leg in legs))
+    end = max(leg.end for leg in legs) + max(WRAP_UPS_MS.values()) + TOLERANCE_MS
+    return Range(min(leg.start for leg in legs), end)
 
 
 def _gaps(shift: Range, periods: list[Range]) -> list[str]:

@@ -261,7 +261,8 @@ class _Count:
 def ringing_start(day: Day, agent: Leg, customer: str) -> Range:
     """Returns when an agent was reserved: between the ring and the customer's arrival or the last call."""
     arrival = [entry["at_ms"] for entry in day.events(customer, "dialled", "listed")[:1]]
-    earlier = (leg for leg in day.legs[agent.who] if leg.end <= agent.start)
+    # A phone has one RTP port, so the end of a star code can have the first audio of the next call.
+    earlier = (leg for leg in day.legs[agent.who] if leg.end <= agent.start and leg.purpose != "star-code")
     last_words = [sound.time.high for leg in earlier for sound in leg.heard if sound.speaker]
     return Range.between(max(arrival + last_words, default=agent.start), agent.start)
 
