@@ -303,5 +303,27 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
 --- { kind: Agent, name: wim, password: the-new-phone-4711 }";
     centre.fixture.cluster.apply(back)?;
     wait_for("the new phone registers", || registers("wim", "the-new-phone-4711").then_some(()))?;
-    sessions[0].get("/queues").map(drop)
+    sessions[0].get("/queues")?;
+    check_reactivation(&centre, &provider)
+}
+
+/// No file brings back a SIP password that a user had before they left.
+fn check_reactivation(centre: &Centre, provider: &ScimClient) -> anyhow::Result<()> {
+    let cluster = &centre.fixture.cluster;
+    let files = ["the-first-one-4711", "the-second-one-4711"]
+        .map(|password| format!("{{ kind: Agent, name: rita, password: {password} }}"));
+    files.iter().try_for_each(|file| cluster.apply(file))?;
+    let id = provider.request("POST /Users", &json!({ "userName": "rita" }))?["id"].take();
+    for active in [false, true] {
+        let operation = json!({ "op": "replace", "path": "active", "value": active });
+        let line = format!("PATCH /Users/{}", id.as_str().unwrap_or_default());
+        provider.request(&line, &json!({ "Operations": [operation] }))?;
+    }
+
+    for file in files {
+        cluster.apply(&file)?;
+        let stored = cluster.query(&["get", "agent", "rita"])?.to_string();
+        ensure!(!stored.contains("ha1_md5"), "{file} has brought its password back");
+    }
+    Ok(())
 }

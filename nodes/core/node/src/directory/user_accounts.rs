@@ -153,6 +153,7 @@ impl Directory {
                 descriptions.entry(tenant).or_default().push(description);
             }
         }
+        self.follow_reactivations(changes);
         self.audit_users(by, descriptions);
     }
 
@@ -181,16 +182,7 @@ impl Directory {
         let mut descriptions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         let departures = config::unit_departures(before, &after, changed);
         // The unit's admins may know each earlier SIP password, and an old export may have it.
-        let mut earlier: BTreeMap<&str, Vec<Arc<Document>>> = departures
-            .iter()
-            .filter_map(|it| Some((agent_in(it.0)?.name.as_str(), Vec::new())))
-            .collect();
-        for document in
-            self.config_history.earlier_documents().take_while(|_| !departures.is_empty())
-        {
-            let versions = agent_in(document).and_then(|it| earlier.get_mut(it.name.as_str()));
-            versions.into_iter().for_each(|it| it.push(Arc::clone(document)));
-        }
+        let earlier = self.earlier_versions(departures.iter().map(|it| it.0));
 
         for (new, reason) in departures {
             let old = config::key(new).and_then(|key| agent_in(before.get(&key)?));
@@ -217,6 +209,38 @@ impl Directory {
         }
         self.audit_users(by, descriptions);
         parts
+    }
+
+    /// Returns the versions that the configuration history has of some users, oldest first.
+    fn earlier_versions<'a>(
+        &self,
+        users: impl Iterator<Item = &'a Arc<Document>>,
+    ) -> BTreeMap<&'a str, Vec<Arc<Document>>> {
+        let names = users.filter_map(|user| Some((agent_in(user)?.name.as_str(), Vec::new())));
+        let mut earlier: BTreeMap<_, _> = names.collect();
+        let is_wanted = !earlier.is_empty();
+        for document in self.config_history.earlier_documents().take_while(|_| is_wanted) {
+            let versions = agent_in(document).and_then(|it| earlier.get_mut(it.name.as_str()));
+            versions.into_iter().for_each(|it| it.push(Arc::clone(document)));
+        }
+        earlier
+    }
+
+    /// Ends the browser phones' passwords of the reactivated users. If the change has dropped a user's SIP
+    /// password, all their earlier ones end too.
+    fn follow_reactivations(&mut self, changes: &[UserChange]) {
+        let returned = changes.iter().filter_map(|change| match change.agents() {
+            [Some(old), Some(new)] if old.deactivated && !new.deactivated => {
+                Some((old, new, change.after.as_ref()?))
+            }
+            _ => None,
+        });
+        let earlier = self.earlier_versions(returned.clone().map(|(.., user)| user));
+        for (old, new, user) in returned {
+            let versions = earlier[new.name.as_str()].iter().filter_map(|it| agent_in(it));
+            let dropped = versions.chain([old]).filter(|_| new.ha1_md5.is_empty());
+            self.end_phone_credentials(old, &Vec::from_iter(dropped), user);
+        }
     }
 
     fn end_phone_credentials(&mut self, old: &Agent, earlier: &[&Agent], new: &Document) {
@@ -295,13 +319,6 @@ impl Directory {
                 if new.deactivated != old.deactivated && has_policy {
                     self.login_passwords.end(tenant, name, self.at_ms);
                     self.accounts.totp_seeds.remove(name);
-                }
-                // The gateways reload a reactivated user, whose SIP password the change may have dropped.
-                if let Some(user) =
-                    change.after.as_ref().filter(|_| old.deactivated && !new.deactivated)
-                {
-                    let dropped = new.ha1_md5.is_empty().then_some(old);
-                    self.end_phone_credentials(old, dropped.as_slice(), user);
                 }
             }
             ([Some(_), None], None) => {}
