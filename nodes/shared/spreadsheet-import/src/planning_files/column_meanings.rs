@@ -138,7 +138,7 @@ pub(super) const SHIFTS: FileFormat = FileFormat {
     decisive_words: "timezone zeitzone exception absence absent abwesenheit timeoff vacation holiday \
                      leave sickness sick pto urlaub krank",
     decisive_values: "am pm a.m. p.m. vacation vac holiday leave pto sick training meeting coaching \
-                      lunch break urlaub krank schulung",
+                      lunch break absent absence off urlaub krank schulung abwesend frei",
     doubtful_words: "status break lunch meal pause cancel approv label queue channel media offset",
     grid: [Column::Agent, Column::Start],
     description: "agent, start and end, and optionally date and activity",

@@ -162,7 +162,15 @@ fn values_of_an_unknown_column_can_stop_an_import() {
         let (header, value) = column.split_once('=').expect("a pair");
         format!("agent,start,end,calls,{header}\nanna,2027-01-14 09:00,17:00,1,{value}")
     };
-    for column in ["Code=Vacation", "Segment= training", "Half=p.m.", "Note=Sick leave"] {
+    for column in [
+        "Code=Vacation",
+        "Segment= training",
+        "Half=p.m.",
+        "Note=Sick leave",
+        "Foo=Absent",
+        "Foo=off",
+        "Place=Asia/Manila",
+    ] {
         let error = read_shifts(&file(text(column)), &of_queue()).expect_err(column);
         assert!(error.message.contains("could change what the rows mean"), "{error:?}");
     }
@@ -206,6 +214,9 @@ fn subtotals_are_not_added_to_their_parts() {
     let calls =
         ["09:00:00|20", "09:30:00|7", "10:00:00|5"].map(|it| format!("||2026-05-04 {it}|0"));
     for label in ["All", "(All)", "All languages", ""] {
+        assert_eq!(history(&text.replace("All", label), &of_queue()), calls, "{label}");
+    }
+    for label in ["Grand Total", "Sub-total", "Sales Total", "Zwischensumme"] {
         assert_eq!(history(&text.replace("All", label), &of_queue()), calls, "{label}");
     }
     let unknown_language = text.replace("All,20", ",3");

@@ -25,7 +25,7 @@ const ROWS_MAX: usize = 400_000;
 const QUOTED_CHARS_MAX: usize = 60;
 /// The normalised labels of rows that sum up other rows.
 const TOTAL_LABELS: &str = "total totals grandtotal subtotal sum summary average summe gesamt \
-    gesamtsumme gesamtergebnis ergebnis totalgeneral itogo vsego";
+    gesamtsumme zwischensumme gesamtergebnis ergebnis totalgeneral itogo vsego";
 
 /// A row below a header, or one day of it in a grid.
 #[derive(Clone)]
@@ -226,7 +226,9 @@ impl<'a> DataRow<'a> {
         self.cells(Column::Breakdown).any(|cell| {
             let mut words = cell.text.split(|it: char| !it.is_alphabetic());
             let first = words.find(|it| !it.is_empty()).unwrap_or_default();
-            ["all", "alle"].iter().any(|it| it.eq_ignore_ascii_case(first)) || is_total_label(first)
+            let last = words.rfind(|it| !it.is_empty()).unwrap_or_default();
+            ["all", "alle"].iter().any(|it| it.eq_ignore_ascii_case(first))
+                || [first, last].into_iter().any(is_total_label)
         })
     }
 

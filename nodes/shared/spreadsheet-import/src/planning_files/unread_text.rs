@@ -49,7 +49,8 @@ pub(super) fn check_columns(
             // A longer text is a remark.
             let mut words = cell.text.split_whitespace();
             *filled.entry(index).or_default() |= words.clone().nth(2).is_none()
-                && words.any(|word| values.iter().any(|it| it.eq_ignore_ascii_case(word)));
+                && (words.any(|word| values.iter().any(|it| it.eq_ignore_ascii_case(word)))
+                    || zone_names(cell.text).next().is_some());
         }
     }
     filled.retain(|index, _| !is_read(*index));
