@@ -28,8 +28,9 @@ const NAMED_ENUMS: [&str; 12] = [
     "cordboard.v1.SegmentKind",
 ];
 /// The same for the enums of `api-types`.
-const NAMED_API_ENUMS: [&str; 6] = [
+const NAMED_API_ENUMS: [&str; 7] = [
     "cordboard.v1.ConversationMessageKind",
+    "cordboard.v1.ConversationNoteEvent",
     "cordboard.v1.MessageDeliveryState",
     "cordboard.v1.RecordingKeyState",
     "cordboard.v1.RecordingState",

@@ -29,8 +29,13 @@ pub(crate) const LONG_POLL_TIMEOUT: Duration = Duration::from_secs(35);
 /// Maximum number of agents' and supervisors' long polls.
 const LONG_POLLS_MAX: usize = 20_000;
 /// The methods whose requests may have attachments, or the rows of a whole file.
-const UPLOAD_METHODS: [&str; 4] =
-    ["ImportForecastHistory", "ImportShifts", "PostInboxMessage", "SendConversationMessage"];
+const UPLOAD_METHODS: [&str; 5] = [
+    "ImportForecastHistory",
+    "ImportShifts",
+    "PostInboxMessage",
+    "SendConversationMessage",
+    "StartConversation",
+];
 /// Maximum size of such a request. It holds 10 MiB of files in Base64.
 const UPLOAD_BYTES_MAX: usize = 15 << 20;
 /// Maximum number of such requests that are being read or stored. Further ones wait.

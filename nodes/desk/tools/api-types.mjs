@@ -47,7 +47,7 @@ function scalarType(field) {
   if (field.type === 'bool') return 'boolean';
   if (field.type === 'string' || field.type === 'bytes') return 'string';
   // Integers above 2^53 are written as strings. Only identifiers are that large.
-  const isId = /(^|_)(call|leg|conversation)(s|_id)?$/.test(field.name) || (field.name === 'id' && Boolean(field.parent?.name.endsWith('Conversation')));
+  const isId = /(^|_)(call|leg|conversation)(s|_ids?)?$/.test(field.name) || (field.name === 'id' && Boolean(field.parent?.name.endsWith('Conversation')));
   return field.type.endsWith('64') && isId ? 'number | string' : 'number';
 }
 

@@ -5,6 +5,7 @@
 //! `policy.proto` declares who may call an RPC and how it is audited, which [`rpc_policies`] exposes.
 
 pub mod audit_subject;
+pub mod card_data;
 pub mod contact_filters;
 pub mod csv;
 pub mod history_csv;

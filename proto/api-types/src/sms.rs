@@ -8,8 +8,8 @@ mod templates;
 
 pub use core_types::sms_recipient_error::RecipientError;
 pub use delivery::{Delivery, InboundPart, REASSEMBLY_MS, join_parts};
-pub use encoding::{Alphabet, SEGMENTS_MAX, count_segments, decode_gsm, split};
-pub use intent::{classify, is_answered_by_provider};
+pub use encoding::{Alphabet, SEGMENTS_MAX, count_segments, decode_gsm, split, split_latin1};
+pub use intent::{classify, is_answered_by_provider, is_keyword};
 pub use templates::{placeholders, render};
 
 use crate::{

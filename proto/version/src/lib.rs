@@ -364,6 +364,13 @@ features! {
     VisitsAndWork = 16,
     /// Gateways that are cut off from the nodes together keep their calls if they return together.
     GatewayPartitions = 16,
+    /// A conversation knows who owes the next message. Agents write first, follow up, reopen and pick,
+    /// and supervisors block senders and remove messages.
+    ConversationTurns = 16,
+    /// Shards know whether the browsers of agents and chat visitors are connected.
+    TextPresence = 16,
+    /// Campaigns and text messages have a purpose, and do-not-call entries can cover only marketing.
+    ContactPurposes = 16,
 }
 
 impl Feature {

@@ -15,7 +15,7 @@ pub(crate) fn run(input: &[u8]) -> bool {
 
     let reply = Reply {
         from: INBOX.to_owned(),
-        to: email.reply_address().to_owned(),
+        to: vec![email.reply_address().to_owned()],
         text: text.to_owned(),
         to_name: email.name,
         subject: email.subject,

@@ -24,6 +24,7 @@ pub(crate) use dispositions::{
 };
 pub(crate) use sip_registrations::{
     drop_connection_contacts, expire_contacts, register_contact, resend_routes_via,
+    start_offline_logout,
 };
 pub(crate) use supervision::{check_may_monitor, may_monitor};
 pub(crate) use wrap_up::{
@@ -36,7 +37,7 @@ use router::{AgentPresence, NextPresence, StateChange, StateChangeCause};
 use crate::call_store::ReleaseReason;
 use crate::commands::{CommandAccepted, CommandRejection, CommandReply, wrong_state};
 use crate::context::Context;
-use crate::router_state::{Agent, state_name};
+use crate::router_state::{Agent, TextClient, channel_of, routing_channel, state_name};
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{AgentRecord, RecordKind};
 use crate::timer_queue::TenantTimer;
@@ -56,6 +57,17 @@ pub(crate) fn log_in_agent(cx: &mut Context, name: &str) -> CommandReply {
     cx.router.log_in(key, "logged-in".into(), cx.now);
     record_state_changes(cx, "logged-in", 0);
     Ok(CommandAccepted)
+}
+
+/// Tells the router whether the text channels of an agent's queues can reach them.
+pub(crate) fn set_text_client(cx: &mut Context, key: AgentKey, client: TextClient) {
+    cx.router[key].text_client = client;
+    let queues = cx.router[key].memberships().iter().map(|member| &cx.router[member.queue]);
+    let mut channels: Vec<_> = queues.map(|queue| routing_channel(channel_of(queue))).collect();
+    channels.retain(|channel| channel.is_text());
+    for channel in channels {
+        cx.router.set_reachable(key, channel, client != TextClient::Disconnected);
+    }
 }
 
 pub(crate) fn log_out_agent(cx: &mut Context<impl AgentHooks>, name: &str) -> CommandReply {

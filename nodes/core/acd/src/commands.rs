@@ -96,6 +96,7 @@ pub(crate) const fn allows_anonymous_sender(command: &Kind) -> bool {
         Kind::Configure(_)
             | Kind::ChangeDocuments(_)
             | Kind::ApplyConversationUpdates(_)
+            | Kind::UpdateTextPresence(_)
             | Kind::LoseGateway(_)
             | Kind::AdvanceClock(_)
             | Kind::TakeLead(_)

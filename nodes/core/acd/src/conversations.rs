@@ -8,12 +8,15 @@
 //! ```
 //!
 //! `message_updates.rs` applies the stored messages, `user_actions.rs` the commands of agents and
-//! supervisors, and `timeouts.rs` the deadlines. All of them change a state through `transitions.rs`,
-//! and `contact_history.rs` counts the period that ends. `docs/conversations.md` has the rules.
+//! supervisors, `presence.rs` what is known about their browsers, and `timeouts.rs` the deadlines. All
+//! of them change a state through `transitions.rs`, and `contact_history.rs` counts the period that
+//! ends. `docs/conversations.md` has the rules.
 
 mod contact_history;
 mod conversation_checks;
 mod message_updates;
+mod opening;
+mod presence;
 mod queueing;
 mod reassignment;
 mod timeouts;
@@ -22,8 +25,14 @@ mod user_actions;
 
 pub(crate) use conversation_checks::check_conversations;
 pub(crate) use message_updates::{apply_updates, close_unrouted, inbox_route, route_unrouted};
+pub(crate) use presence::{forget_text_client, update_presence};
 pub(crate) use queueing::{offer, reconcile_queue};
 pub(crate) use reassignment::{evacuate_queue, release_agent, review_agents};
 pub(crate) use timeouts::{expire_conversation, extend_offer_timeouts, rebuild_conversations};
 pub(crate) use transitions::requires_disposition;
 pub(crate) use user_actions::control_conversation;
+
+/// Returns true if conversations know who owes the next message (ADR 0175).
+fn has_turns(cx: &crate::context::Context) -> bool {
+    cluster_version::Feature::ConversationTurns.is_enabled(cx.cluster_version)
+}

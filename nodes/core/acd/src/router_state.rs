@@ -16,8 +16,8 @@ pub(crate) use queue_policy::{QueuePolicy, resolve_skills};
 pub(crate) use static_contact::StaticContact;
 pub(crate) use sticky_agents::StickyAgentHistory;
 pub(crate) use voice_agent::{
-    Agent, AgentSettings, AwaitedDisposition, ForwardingRule, RecentCall, SipContact, VoiceAgent,
-    is_browser_uri, is_free, state_name,
+    Agent, AgentSettings, AwaitedDisposition, ForwardingRule, RecentCall, SipContact, TextClient,
+    VoiceAgent, is_browser_uri, is_free, state_name,
 };
 pub(crate) use voice_queue::{Queue, VoiceQueue};
 

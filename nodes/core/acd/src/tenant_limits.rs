@@ -5,6 +5,10 @@
 pub const TIME_MAX: u64 = u64::MAX / 4;
 /// The minimum ring time in milliseconds for a phone that is rung again after a failover.
 pub const RING_AGAIN_MS_MIN: u64 = 3_000;
+/// The number of conversations from which an agent can pick, start or reopen no further one.
+pub(crate) const CHOSEN_CONVERSATIONS_MAX: usize = 25;
+/// How far ahead the follow-up of a conversation may be.
+pub(crate) const FOLLOW_UP_MS_MAX: u64 = 366 * 86_400_000;
 /// The minimum delay in seconds before a busy or unreachable agent gets another offer. It prevents
 /// tight offer loops.
 pub const DELAY_SECONDS_MIN: u32 = 1;

@@ -14,6 +14,7 @@ mod waiting_visits;
 
 pub use crate::state_machine_output::id_to_hex;
 pub use alert_evaluation::inherited_threshold;
+pub use conversation_queries::{TextPresence, VisitorPresence};
 pub use desk_live_updates::{LiveUpdateChanges, LiveUpdateCursor};
 
 use core_types::v1::order::LegInstruction;

@@ -8,6 +8,7 @@ mod caller_id_origin;
 mod campaign_simulation;
 mod compatibility_fixtures;
 mod conversation_backlog;
+mod conversation_histories;
 mod dtmf_rules;
 mod email_backlog;
 mod figure_checker;

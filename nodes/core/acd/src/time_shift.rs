@@ -114,7 +114,7 @@ with_times! {
     CallPart [from_ms, until_ms];
     CallSegment [from_ms, until_ms];
     CampaignAttemptRecord [accepted_ms, dialled_ms, answered_ms, connected_ms, ended_ms];
-    ConversationUpdate [at_ms];
+    ConversationUpdate [at_ms, started_ms];
     DispositionRecord [] nested [answers];
     ScriptAnswer [set_at_ms];
     StepRecord [from_ms];

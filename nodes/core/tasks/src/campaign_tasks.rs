@@ -21,6 +21,8 @@ pub struct TenantCampaignConfig {
     pub(crate) cluster: String,
     /// True while the tenant's campaigns wait for `cordctl database resume`.
     pub is_suspended: bool,
+    /// The cluster version.
+    pub cluster_version: u32,
     documents: Arc<DocumentStore>,
     subscriptions: Vec<WebhookSubscription>,
     creation_times: Vec<(String, u64)>,
@@ -34,6 +36,7 @@ impl TenantCampaignConfig {
             number: row.number,
             cluster: directory.identity()?.cluster.clone(),
             is_suspended: directory.journal().is_suspended(&row.name) || row.delete_at_ms > 0,
+            cluster_version: directory.cluster_version(),
             documents: Arc::clone(directory.document_store()),
             subscriptions: subscriptions(directory, [row.tenant_name()]),
             creation_times: directory.campaign_creation_times(row.tenant_name()),
@@ -173,6 +176,7 @@ mod tests {
             [("", "renewals", "DE", "anna", "boris"), ("acme", "survey", "FR", "boris", "anna")]
         {
             let config = TenantCampaignConfig {
+                cluster_version: cluster_version::LATEST_VERSION,
                 number: 1,
                 name: TenantName::new(tenant).into_owned(),
                 cluster: String::new(),

@@ -6,6 +6,7 @@
 //! - `group_commit` stores the `pending_messages` in batches, and tells the shard about everything
 //!   that has been stored, also by mailboxes and SMS sessions.
 //! - `long_polls` answers readers from the `message_cache`, and wakes them through `watchers`.
+//! - `presence` tells the shard whose browsers have come or gone.
 //! - `message_store` runs the workers' tasks, for the hub and for the services.
 
 mod group_commit;
@@ -13,6 +14,7 @@ mod long_polls;
 mod message_cache;
 mod message_store;
 mod pending_messages;
+mod presence;
 mod tenant_hub;
 mod watchers;
 
@@ -124,6 +126,12 @@ impl ConversationHubs {
         agent: &str,
     ) -> Result<(), Status> {
         let request = || Kind::Typing(HubTyping { conversation, agent: agent.to_owned() });
+        Box::pin(self.at_hub(tenant, FAILOVER_TIME, request)).await.map(drop)
+    }
+
+    /// Records that an agent has a client that shows conversations.
+    pub async fn keep_client_alive(&self, tenant: u32, agent: &str) -> Result<(), Status> {
+        let request = || Kind::ConnectedAgent(agent.to_owned());
         Box::pin(self.at_hub(tenant, FAILOVER_TIME, request)).await.map(drop)
     }
 

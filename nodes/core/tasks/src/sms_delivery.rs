@@ -111,8 +111,8 @@ impl SmsPolls {
             state.status.templates_needed.clone()
         });
         for name in needed {
-            let text = tenant.template(&name).map(|it| it.text.clone()).unwrap_or_default();
-            poll.templates.push(SmsTemplate { name, text });
+            let template = tenant.template(&name).cloned().unwrap_or_default();
+            poll.templates.push(SmsTemplate { name, ..template });
         }
 
         let mut task = SmsTask { context: Some(context), ..tenant.context(None) };

@@ -27,7 +27,7 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Queue: {
     primary: ['channel', 'strategy', 'ring_seconds', 'wrap_up_seconds', 'service_level_seconds', 'schedule', 'closed', 'skills'],
     groups: {
-      conversations: ['customer_idle_seconds', 'auto_close_seconds', 'preferred_agent_seconds', 'agent_idle_seconds'],
+      conversations: ['customer_idle_seconds', 'auto_close_seconds', 'preferred_agent_seconds', 'agent_idle_seconds', 'disable_picking'],
       waiting: ['music', 'answer', 'while_waiting', 'announcements', 'callback', 'keys'],
       overflow: ['waiting_max', 'wait_seconds_max', 'closing', 'join', 'overflow', 'leave'],
       desk: ['whisper', 'script', 'script_fields', 'screen_pop', 'dispositions', 'require_disposition', 'wrap_up_max_seconds', 'short_talk_seconds', 'after_talk', 'customer_history'],

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { servesCalls, servesText, worksWithText } from '../api/agent-states.ts';
 import { can } from '../api/client.ts';
+import { textQueues } from '../api/session-queues.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
@@ -24,9 +25,8 @@ import { RecentCalls, useRecentCalls } from './recent-calls.tsx';
 import { StatusCard } from './status-card.tsx';
 import { TodayCard } from './today-card.tsx';
 
-const loadConversations = (): Promise<typeof import('../conversations/agent-conversations.tsx')> => import('../conversations/agent-conversations.tsx');
-const AgentConversations = lazy(async () => ({ default: (await loadConversations()).AgentConversations }));
-const ConversationContext = lazy(async () => ({ default: (await loadConversations()).ConversationContext }));
+const AgentConversations = lazy(() => import('../conversations/agent-conversations.tsx'));
+const WriteButton = lazy(async () => ({ default: (await import('../conversations/write-dialog.tsx')).WriteButton }));
 const ForwardingCard = lazy(() => import('./forwarding-card.tsx'));
 
 export default function DeskPage(): VNode {
@@ -73,7 +73,7 @@ function Desk(): VNode {
         {can(session, 'Desk/ListRecentCalls') && <RecentCalls query={recentCalls} />}
       </div>
       <div class="stack">
-        {hasText && <ConversationContext />}
+        {!hasText && textQueues(session).length > 0 && <WriteButton />}
         {isInThisTab(phone) && <DialPad phone={phone} isHidden={calls.length > 0} />}
         <Directory agent={agent} {...directory} />
       </div>

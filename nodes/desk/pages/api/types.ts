@@ -65,6 +65,9 @@ export interface Methods {
   'Campaigns/GetNumberRecord': [GetNumberRecordRequest, NumberRecord];
   'Campaigns/RemoveDoNotCall': [RemoveDoNotCallRequest, RemoveDoNotCallReply];
   'Conversations/PostInboxMessage': [PostInboxMessageRequest, MessageReceipt];
+  'Conversations/ReportMessageDelivery': [ReportMessageDeliveryRequest, MessageReceipt];
+  'Conversations/StartConversation': [StartConversationRequest, MessageReceipt];
+  'Conversations/ListOutboundInboxes': [ListOutboundInboxesRequest, ListOutboundInboxesResponse];
   'Conversations/SearchConversations': [SearchConversationsRequest, SearchConversationsResponse];
   'Conversations/ListOpenConversations': [ListOpenConversationsRequest, ListOpenConversationsResponse];
   'Conversations/GetConversation': [GetConversationRequest, Conversation];
@@ -72,6 +75,11 @@ export interface Methods {
   'Conversations/SendConversationMessage': [SendConversationMessageRequest, MessageReceipt];
   'Conversations/SetTyping': [SetTypingRequest, SetTypingResponse];
   'Conversations/ActOnConversation': [ActOnConversationRequest, Conversation];
+  'Conversations/ActOnConversations': [ActOnConversationsRequest, ActOnConversationsResponse];
+  'Conversations/RemoveMessageContent': [RemoveMessageContentRequest, MessageReceipt];
+  'Conversations/ListBlockedSenders': [ListBlockedSendersRequest, ListBlockedSendersResponse];
+  'Conversations/UnblockSender': [UnblockSenderRequest, UnblockSenderResponse];
+  'Conversations/KeepTextClientAlive': [KeepTextClientAliveRequest, KeepTextClientAliveResponse];
   'Conversations/GetConversationAttachment': [GetConversationAttachmentRequest, ConversationAttachment];
   'Conversations/ListCustomerContacts': [ListCustomerContactsRequest, ListCustomerContactsResponse];
   'Conversations/ListSavedReplies': [ListSavedRepliesRequest, ListSavedRepliesResponse];
@@ -95,6 +103,7 @@ export interface Methods {
   'Desk/ListScreens': [ListWallboardsRequest, WallboardList];
   'Desk/SetScreen': [SetWallboardRequest, WallboardList];
   'Erasure/Forget': [ErasureRequest, ErasureReply];
+  'Erasure/EraseConversation': [EraseConversationRequest, ErasureReply];
   'FlowDrafts/ListFlowDrafts': [ListFlowDraftsRequest, FlowDraftList];
   'FlowDrafts/GetFlowDraft': [GetFlowDraftRequest, FlowDraftDetail];
   'FlowDrafts/SaveFlowDraft': [SaveFlowDraftRequest, FlowDraftInfo];
@@ -276,6 +285,20 @@ export interface ActOnConversationRequest {
   last_message: number;
   disposition: string;
   priority: number;
+  follow_up_at: string;
+  customer_email: string;
+  customer_name: string;
+}
+
+export interface ActOnConversationsRequest {
+  conversation_ids: (number | string)[];
+  action: ConversationAction;
+  to_queue: string;
+}
+
+export interface ActOnConversationsResponse {
+  changed: number;
+  skipped: SkippedConversation[];
 }
 
 export interface Action {
@@ -748,6 +771,13 @@ export interface BeginLogInRequest {
 
 export type Blending = 'BLENDING_UNSPECIFIED' | 'BLENDING_INBOUND_FIRST' | 'BLENDING_OUTBOUND_FIRST';
 
+export interface BlockedSender {
+  inbox: string;
+  address: string;
+  blocked_by: string;
+  blocked_ms: number;
+}
+
 export interface Calendar {
   name: string;
   dates: DateHours[];
@@ -1046,6 +1076,7 @@ export interface Campaign {
   return_abandoned: string[];
   sms_template: string;
   sms_provider: string;
+  purpose: ContactPurpose;
 }
 
 export interface CampaignActivity {
@@ -1401,6 +1432,7 @@ export interface ChatSession {
   after_hours: boolean;
   name: string;
   email: string;
+  unstaffed: boolean;
 }
 
 export interface ChatSettings {
@@ -1413,6 +1445,10 @@ export interface ChatSettings {
   identity_required: boolean;
   disable_attachments: boolean;
   survey: string;
+  ask_name: boolean;
+  ask_email: boolean;
+  questions: string[];
+  abandon_seconds: number;
 }
 
 export interface ChatStatus {
@@ -1421,6 +1457,7 @@ export interface ChatStatus {
   agent: string;
   typing: boolean;
   after_hours: boolean;
+  agent_busy: boolean;
 }
 
 export interface ChatUpdate {
@@ -1438,6 +1475,10 @@ export interface ChatWidgetSettings {
   survey: string;
   attachments: boolean;
   identity_required: boolean;
+  ask_name: boolean;
+  ask_email: boolean;
+  questions: string[];
+  offers_email: boolean;
 }
 
 export interface ChooseAgents {
@@ -1547,6 +1588,7 @@ export interface Command {
   report_emergency_call?: ReportEmergencyCall;
   report_dropped_headers?: ReportDroppedHeaders;
   report_leg_quality?: ReportLegQuality;
+  update_text_presence?: UpdateTextPresence;
 }
 
 export interface CommandCompleted {
@@ -1662,6 +1704,8 @@ export interface ContactLeg {
   sent?: LegAudio;
   sip_messages: LegSipMessage[];
 }
+
+export type ContactPurpose = 'CONTACT_PURPOSE_UNSPECIFIED' | 'CONTACT_PURPOSE_MARKETING' | 'CONTACT_PURPOSE_SERVICE';
 
 export interface ContactRecord {
   contact_id: number;
@@ -1779,6 +1823,7 @@ export interface ControlConversation {
   end_wrap_up?: EndConversationWrapUp;
   take_over?: TakeOverConversation;
   change_priority?: ChangeConversationPriority;
+  pick?: PickConversation;
 }
 
 export interface ControlParticipant {
@@ -1811,7 +1856,7 @@ export interface Conversation {
   messages: ConversationMessage[];
 }
 
-export type ConversationAction = 'CONVERSATION_ACTION_UNSPECIFIED' | 'CONVERSATION_ACTION_ACCEPT' | 'CONVERSATION_ACTION_DECLINE' | 'CONVERSATION_ACTION_TRANSFER' | 'CONVERSATION_ACTION_CLOSE' | 'CONVERSATION_ACTION_WAIT' | 'CONVERSATION_ACTION_SET_DISPOSITION' | 'CONVERSATION_ACTION_END_WRAP_UP' | 'CONVERSATION_ACTION_TAKE_OVER' | 'CONVERSATION_ACTION_SET_PRIORITY';
+export type ConversationAction = 'CONVERSATION_ACTION_UNSPECIFIED' | 'CONVERSATION_ACTION_ACCEPT' | 'CONVERSATION_ACTION_DECLINE' | 'CONVERSATION_ACTION_TRANSFER' | 'CONVERSATION_ACTION_CLOSE' | 'CONVERSATION_ACTION_WAIT' | 'CONVERSATION_ACTION_SET_DISPOSITION' | 'CONVERSATION_ACTION_END_WRAP_UP' | 'CONVERSATION_ACTION_TAKE_OVER' | 'CONVERSATION_ACTION_SET_PRIORITY' | 'CONVERSATION_ACTION_FOLLOW_UP' | 'CONVERSATION_ACTION_PICK' | 'CONVERSATION_ACTION_REOPEN' | 'CONVERSATION_ACTION_CHANGE_CUSTOMER' | 'CONVERSATION_ACTION_BLOCK_SENDER';
 
 export interface ConversationAttachment {
   name: string;
@@ -1819,6 +1864,7 @@ export interface ConversationAttachment {
   size: number;
   data: string;
   content_id: string;
+  removed: boolean;
 }
 
 export interface ConversationChange {
@@ -1883,9 +1929,12 @@ export interface ConversationMessage {
   delivery: MessageDeliveryState;
   delivery_error: string;
   rating: number;
+  event: ConversationNoteEvent;
+  refers_to: number;
+  removed: boolean;
 }
 
-export type ConversationMessageKind = 'CONVERSATION_MESSAGE_KIND_UNSPECIFIED' | 'CONVERSATION_MESSAGE_KIND_CUSTOMER' | 'CONVERSATION_MESSAGE_KIND_REPLY' | 'CONVERSATION_MESSAGE_KIND_NOTE' | 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' | 'CONVERSATION_MESSAGE_KIND_AUTOMATIC' | 'CONVERSATION_MESSAGE_KIND_CUSTOMER_LEFT' | 'CONVERSATION_MESSAGE_KIND_RATING';
+export type ConversationMessageKind = 'CONVERSATION_MESSAGE_KIND_UNSPECIFIED' | 'CONVERSATION_MESSAGE_KIND_CUSTOMER' | 'CONVERSATION_MESSAGE_KIND_REPLY' | 'CONVERSATION_MESSAGE_KIND_NOTE' | 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' | 'CONVERSATION_MESSAGE_KIND_AUTOMATIC' | 'CONVERSATION_MESSAGE_KIND_CUSTOMER_LEFT' | 'CONVERSATION_MESSAGE_KIND_RATING' | 'CONVERSATION_MESSAGE_KIND_FORWARD';
 
 export interface ConversationMetrics {
   conversation_ms: number;
@@ -1897,6 +1946,8 @@ export interface ConversationMetrics {
   agent_interruptions: number;
 }
 
+export type ConversationNoteEvent = 'CONVERSATION_NOTE_EVENT_UNSPECIFIED' | 'CONVERSATION_NOTE_EVENT_REPLY_FAILED' | 'CONVERSATION_NOTE_EVENT_REOPENED' | 'CONVERSATION_NOTE_EVENT_CUSTOMER_CHANGED' | 'CONVERSATION_NOTE_EVENT_CONTENT_REMOVED' | 'CONVERSATION_NOTE_EVENT_SENDER_BLOCKED';
+
 export type ConversationState = 'CONVERSATION_STATE_UNSPECIFIED' | 'CONVERSATION_STATE_QUEUED' | 'CONVERSATION_STATE_OFFERED' | 'CONVERSATION_STATE_ACTIVE' | 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER' | 'CONVERSATION_STATE_WRAP_UP' | 'CONVERSATION_STATE_CLOSED';
 
 export interface ConversationUpdate {
@@ -1906,9 +1957,11 @@ export interface ConversationUpdate {
   kind: ConversationUpdateKind;
   at_ms: number;
   agent: string;
+  queue: string;
+  started_ms: number;
 }
 
-export type ConversationUpdateKind = 'CONVERSATION_UPDATE_KIND_UNSPECIFIED' | 'CONVERSATION_UPDATE_KIND_CUSTOMER_MESSAGE' | 'CONVERSATION_UPDATE_KIND_REPLY' | 'CONVERSATION_UPDATE_KIND_CUSTOMER_LEFT' | 'CONVERSATION_UPDATE_KIND_ERASED' | 'CONVERSATION_UPDATE_KIND_OTHER';
+export type ConversationUpdateKind = 'CONVERSATION_UPDATE_KIND_UNSPECIFIED' | 'CONVERSATION_UPDATE_KIND_CUSTOMER_MESSAGE' | 'CONVERSATION_UPDATE_KIND_REPLY' | 'CONVERSATION_UPDATE_KIND_CUSTOMER_LEFT' | 'CONVERSATION_UPDATE_KIND_ERASED' | 'CONVERSATION_UPDATE_KIND_OTHER' | 'CONVERSATION_UPDATE_KIND_REPLY_FAILED' | 'CONVERSATION_UPDATE_KIND_STARTED' | 'CONVERSATION_UPDATE_KIND_REOPENED';
 
 export interface CountList {
   tallies: CountRow[];
@@ -2392,6 +2445,7 @@ export interface DoNotCallImportRow {
   number: string;
   reason: string;
   from_registry: boolean;
+  marketing_only: boolean;
 }
 
 export interface DoNotCallList {
@@ -2530,6 +2584,7 @@ export interface EmailSettings {
   import_days: number;
   signature: string;
   acknowledgement: string;
+  aliases: string[];
 }
 
 export interface EmergencyCall {
@@ -2617,6 +2672,10 @@ export interface EndedCredentials {
 export interface EraseCaller {
   voicemails: number[];
   sticky_entries: StickyEntry[];
+}
+
+export interface EraseConversationRequest {
+  conversation_id: number | string;
 }
 
 export interface ErasureReply {
@@ -3433,6 +3492,8 @@ export interface Inbox {
   email?: EmailSettings;
   priority: number;
   skills: RequiredSkill[];
+  mask_card_data: boolean;
+  outbound_queues: string[];
 }
 
 export interface InboxRoute {
@@ -3517,6 +3578,10 @@ export interface JournalReach {
   current_ms: number;
   forecast_ms: number;
 }
+
+export type KeepTextClientAliveRequest = { [key: string]: never };
+
+export type KeepTextClientAliveResponse = { [key: string]: never };
 
 export interface KeyAction {
   key: string;
@@ -3623,6 +3688,15 @@ export interface ListAuditEntriesRequest {
   date: string;
   page_size: number;
   page_token: string;
+}
+
+export interface ListBlockedSendersRequest {
+  page_token: string;
+}
+
+export interface ListBlockedSendersResponse {
+  senders: BlockedSender[];
+  next_page_token: string;
 }
 
 export interface ListCallsRequest {
@@ -3765,12 +3839,19 @@ export interface ListOpenConversationsRequest {
   states: ConversationState[];
   page_size: number;
   page_token: string;
+  pickable: boolean;
 }
 
 export interface ListOpenConversationsResponse {
   conversations: OpenConversation[];
   next_page_token: string;
   total: number;
+}
+
+export type ListOutboundInboxesRequest = { [key: string]: never };
+
+export interface ListOutboundInboxesResponse {
+  inboxes: OutboundInbox[];
 }
 
 export interface ListProblemCallsRequest {
@@ -3919,6 +4000,9 @@ export interface LiveConversation {
   customer_left: boolean;
   position: number;
   queue_open: boolean;
+  follow_up_ms: number;
+  customer_away: boolean;
+  agent_on_call: boolean;
 }
 
 export interface LogInAgent {
@@ -4039,7 +4123,7 @@ export interface MessageDelivery {
   delivery_error: string;
 }
 
-export type MessageDeliveryState = 'MESSAGE_DELIVERY_STATE_UNSPECIFIED' | 'MESSAGE_DELIVERY_STATE_QUEUED' | 'MESSAGE_DELIVERY_STATE_SENDING' | 'MESSAGE_DELIVERY_STATE_SENT' | 'MESSAGE_DELIVERY_STATE_DELIVERED' | 'MESSAGE_DELIVERY_STATE_FAILED' | 'MESSAGE_DELIVERY_STATE_UNKNOWN';
+export type MessageDeliveryState = 'MESSAGE_DELIVERY_STATE_UNSPECIFIED' | 'MESSAGE_DELIVERY_STATE_QUEUED' | 'MESSAGE_DELIVERY_STATE_SENDING' | 'MESSAGE_DELIVERY_STATE_SENT' | 'MESSAGE_DELIVERY_STATE_DELIVERED' | 'MESSAGE_DELIVERY_STATE_FAILED' | 'MESSAGE_DELIVERY_STATE_UNKNOWN' | 'MESSAGE_DELIVERY_STATE_READ';
 
 export interface MessageReceipt {
   conversation_id: number | string;
@@ -4214,6 +4298,13 @@ export interface OriginateCall {
   country?: Country;
 }
 
+export interface OutboundInbox {
+  name: string;
+  title: string;
+  type: InboxType;
+  addresses: string[];
+}
+
 export interface OverflowStep {
   after_seconds: number;
   when?: Condition;
@@ -4297,6 +4388,8 @@ export interface PhoneLogin {
   ice_servers: IceServer[];
 }
 
+export type PickConversation = { [key: string]: never };
+
 export interface PlaceCallRequest {
   agent: string;
   queue: string;
@@ -4321,6 +4414,7 @@ export interface PostInboxMessageRequest {
   email: string;
   phone: string;
   subject: string;
+  notices: string[];
 }
 
 export type Presentation = 'PRESENTATION_UNSPECIFIED' | 'PRESENTATION_CALLER' | 'PRESENTATION_COMPANY' | 'PRESENTATION_HIDDEN';
@@ -4531,6 +4625,7 @@ export interface Queue {
   screen_pop: string;
   dispositions: string[];
   require_disposition: boolean;
+  disable_picking: boolean;
 }
 
 export interface QueueDetail {
@@ -4834,6 +4929,12 @@ export interface RemoveDoNotCallRequest {
   number: string;
 }
 
+export interface RemoveMessageContentRequest {
+  conversation_id: number | string;
+  number: number;
+  attachment?: number;
+}
+
 export interface RemoveRegistryNumbersReply {
   removed: number;
   kept: number;
@@ -4973,6 +5074,13 @@ export interface ReportMail {
   due_ms: number;
   begun_ms: number;
   why: string;
+}
+
+export interface ReportMessageDeliveryRequest {
+  conversation_id: number | string;
+  number: number;
+  delivery: MessageDeliveryState;
+  error: string;
 }
 
 export interface ReportRecordingCode {
@@ -5406,6 +5514,9 @@ export interface SendConversationMessageRequest {
   text: string;
   note: boolean;
   attachments: ConversationAttachment[];
+  to: string[];
+  cc: string[];
+  forward: number;
 }
 
 export interface SendSmsRequest {
@@ -5417,6 +5528,7 @@ export interface SendSmsRequest {
   call_id: number | string;
   idempotency_key: string;
   dry_run: boolean;
+  purpose: ContactPurpose;
 }
 
 export interface SentenceMatch {
@@ -5682,6 +5794,11 @@ export interface SkillLevel {
   level: number;
 }
 
+export interface SkippedConversation {
+  conversation_id: number | string;
+  reason: string;
+}
+
 export interface SlotChoice {
   value: string;
   synonyms: string[];
@@ -5699,6 +5816,7 @@ export interface SmppSettings {
   system_type: string;
   separate_binds: boolean;
   receiver_port: number;
+  default_alphabet: SmscAlphabet;
 }
 
 export type SmsCallbackReply = { [key: string]: never };
@@ -5724,6 +5842,7 @@ export interface SmsCallbackSettings {
   error_field: string;
   keyword_field: string;
   twilio_signature_url: string;
+  media_field: string;
 }
 
 export interface SmsHttpField {
@@ -5788,6 +5907,7 @@ export interface SmsProvider {
   opt_in_reply: string;
   help_reply: string;
   provider_keywords: string[];
+  other_senders: string[];
 }
 
 export interface SmsProviderList {
@@ -5820,6 +5940,7 @@ export interface SmsStep {
 export interface SmsTemplate {
   name: string;
   text: string;
+  purpose: ContactPurpose;
 }
 
 export interface SmsTemplateInfo {
@@ -5832,6 +5953,8 @@ export interface SmsTemplateInfo {
 export interface SmsTemplateList {
   templates: SmsTemplateInfo[];
 }
+
+export type SmscAlphabet = 'SMSC_ALPHABET_UNSPECIFIED' | 'SMSC_ALPHABET_GSM' | 'SMSC_ALPHABET_LATIN1';
 
 export interface SourceFile {
   name: string;
@@ -5935,6 +6058,17 @@ export interface StarCode {
 }
 
 export type StarCodeAction = 'CODE_ACT_UNSPECIFIED' | 'CODE_ACT_LOG_IN' | 'CODE_ACT_LOG_OUT' | 'CODE_ACT_READY' | 'CODE_ACT_NOT_READY' | 'CODE_ACT_END_WRAP_UP' | 'CODE_ACT_PICK_UP' | 'CODE_ACT_LISTEN' | 'CODE_ACT_WHISPER' | 'CODE_ACT_BARGE' | 'CODE_ACT_TAKE_OVER' | 'CODE_ACT_FOLLOW' | 'CODE_ACT_STOP_MONITORING' | 'CODE_ACT_CLOSE' | 'CODE_ACT_OPEN' | 'CODE_ACT_RESULT' | 'CODE_ACT_MESSAGES';
+
+export interface StartConversationRequest {
+  inbox: string;
+  to: string;
+  id: string;
+  text: string;
+  attachments: ConversationAttachment[];
+  name: string;
+  subject: string;
+  cc: string[];
+}
 
 export interface StartEvaluationRequest {
   call_id: string;
@@ -6318,6 +6452,13 @@ export interface TrunkRegistration {
 
 export type TrunkTransfer = 'TRUNK_TRANSFER_UNSPECIFIED' | 'TRUNK_TRANSFER_BRIDGE' | 'TRUNK_TRANSFER_REFER';
 
+export interface UnblockSenderRequest {
+  inbox: string;
+  address: string;
+}
+
+export type UnblockSenderResponse = { [key: string]: never };
+
 export interface Unit {
   name: string;
   numbers: string[];
@@ -6364,6 +6505,12 @@ export interface UpdateDispositionRequest {
   note?: string;
   base_note?: string;
   answers: { [key: string]: string };
+}
+
+export interface UpdateTextPresence {
+  connected_agents: string[];
+  disconnected_agents: string[];
+  visitors: VisitorChange[];
 }
 
 export interface UpdatedDisposition {
@@ -6510,6 +6657,12 @@ export interface VisitCounts {
 
 export type VisitOutcome = 'VISIT_OUTCOME_UNSPECIFIED' | 'VISIT_OUTCOME_ANSWERED' | 'VISIT_OUTCOME_ABANDONED' | 'VISIT_OUTCOME_MOVED' | 'VISIT_OUTCOME_OVERFLOWED' | 'VISIT_OUTCOME_VOICEMAIL' | 'VISIT_OUTCOME_CALLBACK' | 'VISIT_OUTCOME_FORWARDED' | 'VISIT_OUTCOME_CONSULTED' | 'VISIT_OUTCOME_CANCELLED' | 'VISIT_OUTCOME_REFUSED' | 'VISIT_OUTCOME_FAILED' | 'VISIT_OUTCOME_CLOSED' | 'VISIT_OUTCOME_CONTINUED';
 
+export interface VisitorChange {
+  conversation: number | string;
+  away: boolean;
+  gone: boolean;
+}
+
 export interface VoiceBotStep {
   url: string;
   send: CallVariable[];
@@ -6586,6 +6739,7 @@ export interface WaitAccuracy {
 
 export interface WaitForCustomer {
   last_message: number;
+  follow_up_ms: number;
 }
 
 export interface WaitForMessagesRequest {

@@ -6,6 +6,8 @@ export interface Outgoing {
   text?: string;
   name?: string;
   email?: string;
+  answers?: string[];
+  by_email?: boolean;
   ends_chat?: boolean;
   rating?: number;
   /** A file does not survive a reload, but its name tells the visitor that it was not sent. */

@@ -1,7 +1,9 @@
 // The chat's button and its window. The elements are built once, and `render` shows those that the state needs.
 import type { ChatMessage, ChatWidgetSettings } from '../api/types.ts';
+import { chime, showUnread } from './attention.ts';
 import { button, element, icon, labelled, setText } from './elements.ts';
 import { MessageLog } from './message-log.ts';
+import { shrinkPhoto } from './photos.ts';
 import type { VisitorChat } from './visitor-chat.ts';
 import { FULL_SCREEN } from './widget-styles.ts';
 import { fill, type Texts } from './widget-texts.ts';
@@ -20,7 +22,8 @@ export interface ChatWindow {
 interface Composer {
   root: HTMLElement;
   input: HTMLElement;
-  render(isHidden: boolean, isAfterHours: boolean, takesFiles: boolean): void;
+  /** `isForm` is true for a message that gets its answer later. */
+  render(isHidden: boolean, isForm: boolean): void;
 }
 
 export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings, texts: Texts, language: string): ChatWindow {
@@ -42,11 +45,12 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
   const status = element('p', { class: 'status', role: 'status' });
   const log = new MessageLog(chat, texts, language, showMistake);
   const typing = element('p', { class: 'typing' });
-  const composer = createComposer(chat, texts, (text) => {
+  const composer = createComposer(chat, settings, texts, (text) => {
     showMistake(text);
     log.scrollToEnd();
   });
 
+  const byEmail = button({ class: 'by-email' }, () => { chat.switchToEmail(); }, texts.leaveEmail);
   const cancel = button({ class: 'secondary' }, () => { confirmEnd(false); }, texts.cancel);
   const confirmation = element('div', { class: 'bar', role: 'group', 'aria-label': texts.confirmEnd }, texts.confirmEnd,
     element('div', { class: 'row choices' }, cancel, button({ class: 'primary' }, () => {
@@ -64,7 +68,7 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
   const title = settings.title || texts.title;
   const minimise = button(labelled(texts.minimise), () => { setOpen(false); }, icon('minimise'));
   const dialog = element('dialog', { 'aria-label': title },
-    element('header', { role: 'none' }, element('h2', {}, title), end, minimise), status, log.root, typing, composer.root, confirmation, ending);
+    element('header', { role: 'none' }, element('h2', {}, title), end, minimise), status, byEmail, log.root, typing, composer.root, confirmation, ending);
   const announcement = element('p', { class: 'unseen', 'aria-live': 'polite' });
   const root = element('section', { class: 'widget', lang: language, 'aria-label': title }, launcher, dialog);
   const colour = settings.colour || DEFAULT_COLOUR;
@@ -93,7 +97,9 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
     const pending = tab.outbox.filter(({ state }) => state !== 'failed');
     const hasEnded = chat.status?.state === 'ended' || messages.at(-1)?.kind === 'ended' || pending.some((item) => item.ends_chat);
     const isRated = messages.some(({ kind }) => kind === 'rating') || pending.some((item) => item.rating);
-    const isAfterHours = !chat.hasChat && !!chat.session?.after_hours;
+    const formText = chat.hasChat ? '' : textOfForm(chat, settings, texts);
+    showUnread(unread);
+    if (news.length && document.hidden) chime();
 
     launcher.hidden = tab.isOpen;
     launcher.setAttribute('aria-label', unread ? `${texts.open}, ${fill(texts.unread, unread)}` : texts.open);
@@ -101,7 +107,8 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
     setText(badge, String(unread));
     end.hidden = !chat.status || hasEnded || isConfirmingEnd;
     confirmation.hidden = !isConfirmingEnd || hasEnded;
-    composer.render(hasEnded || isConfirmingEnd, isAfterHours, settings.attachments && chat.hasChat);
+    composer.render(hasEnded || isConfirmingEnd, !!formText);
+    byEmail.hidden = !settings.offers_email || chat.status?.state !== 'queued' || hasEnded || messages.some(({ kind }) => kind === 'agent');
     ending.hidden = !hasEnded;
     survey.hidden = !settings.survey || isRated || !messages.some(({ kind }) => kind === 'agent');
     thanks.hidden = !isRated;
@@ -115,7 +122,7 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
     if (isOpening && matchMedia(FULL_SCREEN).matches) dialog.showModal();
     else if (isOpening) dialog.open = true;
     else if (!tab.isOpen) dialog.close();
-    log.render(isAfterHours ? settings.after_hours_text || texts.afterHours : settings.greeting || texts.greeting);
+    log.render(formText || settings.greeting || texts.greeting);
     if (isOpening) log.scrollToEnd();
 
     // A live region is silent inside a closed dialog, and outside a modal one.
@@ -132,20 +139,31 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
   return { root, render, setOpen };
 }
 
+/** Returns the text above the form for a message that is answered later, or an empty one if a chat can begin. */
+function textOfForm({ session, prefersEmail }: VisitorChat, settings: ChatWidgetSettings, texts: Texts): string {
+  if (session?.after_hours) return settings.after_hours_text || texts.afterHours;
+  if (prefersEmail) return texts.byEmail;
+  return settings.offers_email && session?.unstaffed ? texts.unstaffed : '';
+}
+
 function statusText({ problem, status, hasLeftEmail }: VisitorChat, texts: Texts, hasEnded: boolean): string {
   if (problem) return texts[problem];
   if (hasEnded) return texts.ended;
   if (!status) return hasLeftEmail ? texts.leftEmail : '';
+  if (status.agent_busy) return fill(texts.agentBusy, status.agent || texts.agent);
   if (status.state === 'active') return status.agent ? fill(texts.active, status.agent) : texts.connected;
   if (status.after_hours) return texts.queuedAfterHours;
   return status.position ? fill(texts.position, status.position) : texts.queued;
 }
 
-/** The field for messages, which after hours is a form with a name and an address. `onSubmit` gets the visitor's mistake, if any. */
-function createComposer(chat: VisitorChat, texts: Texts, onSubmit: (mistake: string) => void): Composer {
+/** The field for messages, with the questions that precede the first one. `onSubmit` gets the visitor's mistake, if any. */
+function createComposer(chat: VisitorChat, settings: ChatWidgetSettings, texts: Texts, onSubmit: (mistake: string) => void): Composer {
   const name = element('input', { autocomplete: 'name', maxlength: '120' });
   const email = element('input', { type: 'email', autocomplete: 'email', required: '', pattern: '.+@.+\\..+' });
-  const details = element('div', { class: 'details' }, element('label', {}, texts.name, name), element('label', {}, texts.email, email));
+  const [nameLabel, emailLabel] = [element('label', {}, texts.name, name), element('label', {}, texts.email, email)];
+  // A desk server of the previous release sends no questions.
+  const questions = (settings.questions as string[] | undefined ?? []).map((question) => ({ question, answer: element('input', { maxlength: '120' }) }));
+  const details = element('div', { class: 'details' }, nameLabel, emailLabel, ...questions.map(({ question, answer }) => element('label', {}, question, answer)));
   const input = element('textarea', { rows: '1', dir: 'auto', placeholder: texts.message, 'aria-label': texts.message });
   const picker = element('input', { type: 'file', multiple: '', hidden: '' });
   const attach = button(labelled(texts.attach), () => { picker.click(); }, icon('file'));
@@ -153,18 +171,18 @@ function createComposer(chat: VisitorChat, texts: Texts, onSubmit: (mistake: str
     element('div', { class: 'row' }, attach, input, element('button', { class: 'primary', ...labelled(texts.send) }, icon('send'))), picker);
   let isForm = false;
 
-  const sendFiles = (files: FileList | null | undefined): void => {
-    const all = attach.hidden ? [] : [...files ?? []];
+  const sendFiles = async (files: FileList | null | undefined): Promise<void> => {
+    const all = await Promise.all((attach.hidden ? [] : [...files ?? []]).map((file) => shrinkPhoto(file, FILE_MEGABYTES_MAX << 20)));
     const allowed = all.filter(({ size }) => size && size <= FILE_MEGABYTES_MAX << 20);
     for (const file of allowed) chat.send({}, file);
     if (all.length) onSubmit(allowed.length < all.length ? fill(texts.fileSize, FILE_MEGABYTES_MAX) : '');
   };
   picker.onchange = () => {
-    sendFiles(picker.files);
+    void sendFiles(picker.files);
     picker.value = '';
   };
   // A word processor copies both text and a picture of it.
-  input.onpaste = ({ clipboardData }) => { if (!clipboardData?.getData('text')) sendFiles(clipboardData?.files); };
+  input.onpaste = ({ clipboardData }) => { if (!clipboardData?.getData('text')) void sendFiles(clipboardData?.files); };
 
   input.value = chat.tab.draft;
   input.oninput = () => { chat.type(input.value); };
@@ -180,17 +198,22 @@ function createComposer(chat: VisitorChat, texts: Texts, onSubmit: (mistake: str
     const isTooLong = text.length > TEXT_CHARS_MAX;
     if (text && !isTooLong) {
       chat.type(input.value = '');
-      chat.send(isForm ? { text, name: name.value, email: details.hidden ? chat.session?.email : email.value } : { text });
+      const typed = { name: name.value, email: email.disabled ? chat.session?.email : email.value, answers: questions.map(({ answer }) => answer.value) };
+      chat.send(chat.hasChat ? { text } : { text, ...typed, by_email: isForm && settings.offers_email });
     }
     onSubmit(isTooLong ? fill(texts.tooLong, TEXT_CHARS_MAX) : '');
     input.focus();
   };
 
-  const render = (isHidden: boolean, isAfterHours: boolean, takesFiles: boolean): void => {
-    isForm = isAfterHours;
+  const render = (isHidden: boolean, isLeavingMessage: boolean): void => {
+    const { session, hasChat } = chat;
+    if (isLeavingMessage && !isForm) input.value = chat.tab.draft;
+    isForm = isLeavingMessage;
     root.hidden = isHidden;
-    details.hidden = email.disabled = !isAfterHours || !!chat.session?.email;
-    attach.hidden = !takesFiles;
+    emailLabel.hidden = email.disabled = hasChat || !(isForm || settings.ask_email) || !!session?.email;
+    nameLabel.hidden = settings.ask_name ? !!session?.name : emailLabel.hidden || !isForm;
+    details.hidden = hasChat || (emailLabel.hidden && nameLabel.hidden && !questions.length);
+    attach.hidden = !settings.attachments || !hasChat;
   };
   return { root, input, render };
 }

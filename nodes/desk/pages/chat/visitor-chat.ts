@@ -5,6 +5,8 @@ import { ChatError, backOff, onResume, request } from './chat-api.ts';
 import { StoredState, type Outgoing, type SharedState, type TabState } from './chat-storage.ts';
 
 const TYPING_INTERVAL_MS = 3_000;
+/** A browser allows only six connections to a host. A hidden tab therefore holds none open, and asks at this interval. */
+const HIDDEN_INTERVAL_MS = 5_000;
 /** A visitor who returns to an ended chat after this time finds an empty window. */
 const TRANSCRIPT_LIFETIME_MS = 24 * 3_600_000;
 
@@ -23,6 +25,8 @@ export class VisitorChat {
   problem?: 'offline' | 'busy' | 'identity';
   /** True after the after-hours form has been delivered as an e-mail. */
   hasLeftEmail = false;
+  /** True while the visitor writes a message for an answer by e-mail, instead of waiting. */
+  prefersEmail = false;
   readonly tab: TabState;
 
   private readonly shared: SharedState;
@@ -129,6 +133,14 @@ export class VisitorChat {
     this.setOpen(this.tab.isOpen);
   }
 
+  /** Leaves the queue, and puts what the visitor has written into the form for an answer by e-mail. The chat ends in the background. */
+  switchToEmail(): void {
+    request(this.url, 'messages', { token: this.token, body: { id: `by-email-${this.shared.conversation}`, ends_chat: true } }).catch(ignore);
+    this.tab.draft = [...this.messages.filter(({ kind }) => kind === 'visitor').map(({ text }) => text), this.tab.draft].join('\n').trim();
+    this.prefersEmail = true;
+    this.dismiss();
+  }
+
   private readonly followOtherTabs = (): void => {
     if (this.sharedStorage.wasRemoved) {
       this.tabStorage.remove();
@@ -230,15 +242,23 @@ export class VisitorChat {
     this.publish();
   }
 
-  /** Starts the long polls again. A hidden tab has none, because a browser allows only six connections to a host. */
+  /** Starts the polls again. They also tell the agent that the visitor is still there. */
   private poll(): void {
     this.polling?.abort();
     const { signal } = this.polling = new AbortController();
-    const isWanted = (): boolean => !signal.aborted && !this.isStopped && !document.hidden && this.hasChat && (this.tab.isOpen || !this.shared.isOver);
+    const isWanted = (): boolean => !signal.aborted && !this.isStopped && this.hasChat
+      && (document.hidden ? !this.shared.isOver && this.status?.state !== 'ended' : this.tab.isOpen || !this.shared.isOver);
     // Without a revision the first response comes at once, and shows that the connection works again.
     this.cursor.revision = '';
     const run = async (): Promise<void> => {
-      while (isWanted()) await this.readUpdate(signal);
+      while (isWanted()) {
+        if (document.hidden) {
+          await new Promise((resolve) => setTimeout(resolve, HIDDEN_INTERVAL_MS));
+          if (!isWanted()) return;
+          this.cursor.revision = '';
+        }
+        await this.readUpdate(signal);
+      }
     };
     run().catch((error: unknown) => {
       if (!signal.aborted && hasStatus(error, 404)) this.dismiss();
@@ -281,6 +301,7 @@ export class VisitorChat {
         // Without a chat, no poll will return the message.
         if (!this.hasChat) this.tab.outbox = this.tab.outbox.filter((other) => other !== sending);
         this.hasLeftEmail = !receipt.token;
+        this.prefersEmail = false;
       } catch (error) {
         // The message waits for a new identity, which a reload brings.
         if (hasStatus(error, 401)) break;
@@ -293,7 +314,7 @@ export class VisitorChat {
   }
 
   private post(item: Outgoing): Promise<ChatReceipt> {
-    const { id, text, name, email, ends_chat, rating } = item;
+    const { id, text, name, email, answers, by_email, ends_chat, rating } = item;
     const { token, url } = this;
     const file = this.files.get(id);
     if (file) return request(url, 'upload', { token, body: file, query: { id, name: file.name } });
@@ -303,7 +324,7 @@ export class VisitorChat {
     // If the response is lost and the page reloaded, the retry must come from the same visitor.
     this.shareToken();
     this.tabStorage.write(this.tab);
-    return request(url, 'conversations', { token, body: { id, text, name, email } });
+    return request(url, 'conversations', { token, body: { id, text, name, email, answers, by_email, page: location.origin + location.pathname } });
   }
 }
 

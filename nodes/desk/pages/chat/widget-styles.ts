@@ -30,6 +30,7 @@ header button { flex: none; font-size: 14px }
 h2 { flex: 1; font-size: 17px; overflow-wrap: anywhere }
 .status { padding: 8px 16px; background: #f3f4f6; font-size: 14px }
 .status:empty { padding: 0 }
+.by-email { flex: none; min-height: 32px; font-size: 14px; text-decoration: underline }
 .problem { background: #fef3c7 }
 .log { display: flex; flex: 1; flex-direction: column; gap: 10px; min-height: 64px; padding: 14px 16px; overflow: auto; overscroll-behavior: contain }
 .message { display: flex; flex-direction: column; align-items: flex-start; gap: 2px }

@@ -78,6 +78,14 @@ function install({ src, dataset }: HTMLScriptElement): void {
   Promise.all([loadSettings(url), parsed]).then(([loaded]) => {
     settings = loaded;
     document.body.append(host);
+    // Turbo and similar libraries replace the body, or its content, without loading a page.
+    const observer = new MutationObserver(() => {
+      if (host.isConnected) return;
+      for (const copy of document.querySelectorAll('cordboard-chat')) copy.remove();
+      document.body.append(host);
+      observer.observe(document.body, { childList: true });
+    });
+    for (const parent of [document.documentElement, document.body]) observer.observe(parent, { childList: true });
     show();
     dispatchEvent(new Event('cordboard-chat-ready'));
   }, (error: unknown) => { console.warn(`Chat: ${String(error)}`); });

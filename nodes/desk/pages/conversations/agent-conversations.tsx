@@ -1,13 +1,13 @@
 // The conversations on the agent's page: a tab for each, and the chosen one's panel and customer.
 import type { VNode } from 'preact';
-import { useLayoutEffect } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { t as agentTexts } from '../agent/messages.ts';
 import { rpc } from '../api/client.ts';
 import { textQueues } from '../api/session-queues.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
-import { formatNumber } from '../ui/format.ts';
+import { formatNumber, formatTimestamp } from '../ui/format.ts';
 import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
@@ -16,8 +16,10 @@ import { ChannelIcon } from './channels.tsx';
 import { ConversationPanel } from './conversation-panel.tsx';
 import { CustomerCard } from './customer-card.tsx';
 import { customerName } from './customer-name.ts';
+import { FindDialog } from './find-dialog.tsx';
 import { conversationStates, t } from './messages.ts';
 import { useConversations, useOwnConversations, useWorkspace } from './workspace.ts';
+import { WriteButton } from './write-dialog.tsx';
 
 const WAITING_REFRESH_MS = 60_000;
 const PANEL_ID = 'conversation-panel';
@@ -34,9 +36,9 @@ function useTabs(): { ids: string[], shown: string | undefined } {
   return { ids, shown: ids.includes(selected) ? selected : ids[0] };
 }
 
-export function AgentConversations({ agent }: { agent: DeskAgent }): VNode {
+export default function AgentConversations({ agent }: { agent: DeskAgent }): VNode {
   const [workspace, { ids, shown }] = [useWorkspace(), useTabs()];
-  const views = useConversations(ids);
+  const [views, [isFinding, setFinding]] = [useConversations(ids), useState(false)];
   useLayoutEffect(() => {
     if (!ids.includes(workspace.closing)) workspace.closing = '';
     if (workspace.selected !== (shown ?? '')) workspace.select(shown ?? '');
@@ -71,10 +73,15 @@ export function AgentConversations({ agent }: { agent: DeskAgent }): VNode {
       <div class="conversation-tabs">
         {shown ? <div class="conversation-tabs" role="tablist" aria-label={t.conversations} onKeyDown={onKeyDown}>{ids.map(tab)}</div> : <h2>{t.noConversations}</h2>}
         {ids.length > 1 && <Button icon="right" variant="plain" label={t.nextConversation} shortcut="j" onClick={() => workspace.select(neighbour(1), { focus: true })} />}
-        <WaitingMenu agent={agent} />
+        <div class="buttons conversation-tools">
+          <WaitingMenu agent={agent} />
+          <Button icon="search" onClick={() => setFinding(true)}>{t.findConversation}</Button>
+          <WriteButton />
+        </div>
       </div>
+      {isFinding && <FindDialog onClose={() => setFinding(false)} />}
       {shown
-        ? <div id={PANEL_ID} role="tabpanel" aria-labelledby={`conversation-${shown}`}><ConversationPanel key={shown} id={shown} /></div>
+        ? <div key={shown} id={PANEL_ID} class="conversation-front" role="tabpanel" aria-labelledby={`conversation-${shown}`}><ConversationPanel id={shown} /><Context id={shown} /></div>
         : <p class="muted">{agent.state === 'ready' ? t.waitingForConversation : t.setReady}</p>}
     </section>
   );
@@ -89,21 +96,22 @@ function WaitingMenu({ agent }: { agent: DeskAgent }): VNode | null {
   if (!query.data?.total) return null;
 
   const items = query.data.conversations.map(({ live, customer, subject }, index) => ({
-    label: `${index + 1}. ${[customerName(customer), subject].filter(Boolean).join(': ')}`, onSelect: () => workspace.select(String(live?.id), { focus: true }),
+    label: `${index + 1}. ${[customerName(customer), subject].filter(Boolean).join(': ')}${live?.follow_up_ms ? ` (${t.followUpAt(formatTimestamp(live.follow_up_ms))})` : ''}`,
+    onSelect: () => workspace.select(String(live?.id), { focus: true }),
   }));
   const label = `${conversationStates.CONVERSATION_STATE_WAITING_FOR_CUSTOMER}: ${formatNumber(query.data.total)}`;
   return <MenuButton icon="clock" variant="plain" class="conversation-waiting" items={() => items}>{label}</MenuButton>;
 }
 
-/** The customer and the queue's script of the conversation that is shown. */
-export function ConversationContext(): VNode {
-  const [{ session }, { feed, selected }] = [useApp(), useWorkspace()];
-  const { conversation, live } = feed.get(selected) ?? {};
+/** A conversation's customer and its queue's script. They are inside its panel, so that nobody takes them for those of a call. */
+function Context({ id }: { id: string }): VNode {
+  const [{ session }, { feed }] = [useApp(), useWorkspace()];
+  const { conversation, live } = feed.get(id) ?? {};
   const script = textQueues(session).find(({ name }) => name === live?.queue)?.script;
   return (
-    <>
+    <div class="conversation-context">
       {conversation && <CustomerCard conversation={conversation} />}
       {script && <section class="card" aria-label={agentTexts.script}><h2>{agentTexts.script}</h2><p class="agent-free-text">{script}</p></section>}
-    </>
+    </div>
   );
 }

@@ -43,12 +43,14 @@ export async function loadInlineImages(conversation: string, message: Conversati
 
 export function Attachments(source: FileProps): VNode | null {
   const { attachments } = source.message;
-  return attachments.length ? <ul class="conversation-files">{attachments.map((file, index) => <Attachment key={index} source={source} file={file} />)}</ul> : null;
+  return attachments.length ? <ul class="conversation-files">{attachments.map((file, index) => file.removed
+    ? <li key={index}><span class="badge warning">{t.removed}</span></li>
+    : <Attachment key={index} source={source} file={file} />)}</ul> : null;
 }
 
 function Attachment({ source, file }: { source: FileProps, file: ConversationAttachment }): VNode {
-  // The images inside an e-mail are mostly logos, and appear in its formatted view.
-  const hasPreview = isPreviewed(file) && !file.content_id;
+  // The images that an e-mail's HTML refers to are mostly logos, and appear in its formatted view. One inside the HTML was pasted there.
+  const hasPreview = isPreviewed(file) && (!file.content_id || file.content_id.endsWith('@cordboard.invalid'));
   const preview = useQuery(async () => hasPreview ? loadImage(source, file) : undefined, [source.conversation, source.message.number]).data;
   const save = (): unknown => withErrorToast(async () => {
     const bytes = Uint8Array.from(atob(await load(source, file)), (character) => character.charCodeAt(0));

@@ -12,6 +12,7 @@ import { common } from '../ui/messages.ts';
 import { formatFileSize } from './attachments.tsx';
 import { composerKey } from './drafts.ts';
 import { t } from './messages.ts';
+import type { Recipients } from './recipients.ts';
 import { smsLength } from './sms-segments.ts';
 import { useWorkspace } from './workspace.ts';
 
@@ -30,11 +31,13 @@ interface ComposerProps {
   queue: string;
   /** False for a supervisor who reads along, and can only add notes. */
   canReply: boolean;
+  /** For a reply from a mailbox, its recipients until the user changes them. */
+  replyToAll?: Recipients;
   /** Prepares the conversation for a reply. If it fails, the reply stays in the composer. */
   beforeReply?: () => Promise<true>;
 }
 
-export function Composer({ conversation, channel, queue, canReply, beforeReply }: ComposerProps): VNode {
+export function Composer({ conversation, channel, queue, canReply, replyToAll, beforeReply }: ComposerProps): VNode {
   const workspace = useWorkspace();
   const { drafts, outbox } = workspace;
   const draft = drafts.get(conversation);
@@ -42,6 +45,7 @@ export function Composer({ conversation, channel, queue, canReply, beforeReply }
   const [text, filesKey] = [isNote ? draft.note : draft.reply, composerKey(conversation, isNote)];
   const files = drafts.files.get(filesKey) ?? [];
   const [isEmail, isSms] = [channel === 'CHANNEL_EMAIL', channel === 'CHANNEL_SMS' && !isNote];
+  const recipients = isNote || !replyToAll ? undefined : draft.recipients ?? replyToAll;
   const [field, fileInput, typedAtMs] = [useRef<HTMLTextAreaElement>(null), useRef<HTMLInputElement>(null), useRef(0)];
   useLayoutEffect(() => {
     if (workspace.focusRequest !== conversation) return;
@@ -91,7 +95,7 @@ export function Composer({ conversation, channel, queue, canReply, beforeReply }
     field.current?.focus();
     if (!isNote && beforeReply && text.trim().length + files.length > 0 && !await withErrorToast(beforeReply)) return;
     typedAtMs.current = 0;
-    outbox.submit(conversation, isNote);
+    outbox.submit(conversation, isNote, draft.recipients || recipients?.cc ? recipients : undefined);
   }
 
   function onKeyDown(event: KeyboardEvent): void {
@@ -115,7 +119,17 @@ export function Composer({ conversation, channel, queue, canReply, beforeReply }
         <Button icon="lock" aria-pressed={isNote} onClick={() => switchTo(true)}>{t.internalNote}</Button>
         {!isNote && savedReplies.length > 0 && <SavedReplies all={savedReplies} onChoose={insert} />}
       </div>
-      <textarea ref={field} rows={isEmail ? 5 : 2} dir="auto" maxLength={TEXT_LENGTH_MAX} data-shortcuts aria-label={isNote ? t.internalNote : t.reply}
+      {recipients && (
+        <div class="conversation-recipients">
+          {(['to', 'cc'] as const).map((list) => (
+            <label key={list}>{t[list]}
+              <input value={recipients[list]} autocomplete="off" onKeyDown={(event) => event.key === 'Enter' && event.preventDefault()}
+                onInput={(event) => drafts.edit(conversation, { recipients: { ...recipients, [list]: event.currentTarget.value } })} />
+            </label>
+          ))}
+        </div>
+      )}
+      <textarea ref={field} rows={2} dir="auto" maxLength={TEXT_LENGTH_MAX} data-shortcuts aria-label={isNote ? t.internalNote : t.reply}
         placeholder={isNote ? t.notePlaceholder : t.replyPlaceholder} value={text} onInput={(event) => setText(event.currentTarget.value)} onKeyDown={onKeyDown}
         onPaste={(event) => attachFrom(event, event.clipboardData)} />
       {files.length > 0 && (

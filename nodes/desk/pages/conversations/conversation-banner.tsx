@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { isWithCaller } from '../api/agent-states.ts';
+import { rpc } from '../api/client.ts';
 import { allQueueTitles } from '../api/session-queues.ts';
 import type { LiveConversation } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -17,18 +18,31 @@ import { chime, notify, requestNotifications } from './notifications.ts';
 import { actOn, useConversations, useOwnConversations, useWorkspace, type Workspace } from './workspace.ts';
 
 const OFFER_CHIME_INTERVAL_MS = 4000;
+/** The interval that `KeepTextClientAlive` asks for. */
+const KEEP_ALIVE_INTERVAL_MS = 20_000;
 
-function show(workspace: Workspace, id: string): void {
+function show(workspace: Workspace, id: string, isDeskShown: boolean): void {
   workspace.select(id, { focus: true });
-  navigate(routeTo(['desk']));
+  if (!isDeskShown) navigate(routeTo(['desk']));
 }
 
-/** `isDeskShown` is true on the agent's page, whose tabs mark the unread messages. */
+/** Tells the cluster that this page can show the user's conversations. Without that, they return to their queues. */
+function useKeepAlive(isLoggedIn: boolean): void {
+  useEffect(() => {
+    const report = (): void => void rpc('Conversations/KeepTextClientAlive').catch(() => undefined);
+    const timer = setInterval(report, KEEP_ALIVE_INTERVAL_MS);
+    report();
+    return () => clearInterval(timer);
+  }, [isLoggedIn]);
+}
+
+/** `isDeskShown` is true on the agent's page and in the embedded phone, whose tabs mark the unread messages. */
 export default function ConversationBanner({ isDeskShown }: { isDeskShown: boolean }): VNode {
   const [{ session, live }, workspace, { offers, accepted }] = [useApp(), useWorkspace(), useOwnConversations()];
   const ids = accepted.map(({ id }) => String(id));
   useConversations(ids);
   useEffect(requestNotifications, []);
+  useKeepAlive(live.isFresh && live.agents.get(session.name)?.state !== 'logged-out');
   // After a reload, the pending messages of every conversation are sent, and not only those of the one that is shown.
   const idList = ids.join(' ');
   const previousIds = useRef<string[]>([]);
@@ -58,25 +72,25 @@ export default function ConversationBanner({ isDeskShown }: { isDeskShown: boole
       announced.current.set(id, Math.max(before ?? 0, number));
       if (before === undefined || number <= before) continue;
       if (!isSilent) chime('message');
-      notify(id, t.newMessage, customerName(workspace.feed.get(id)?.conversation?.customer), () => show(workspace, id));
+      notify(id, t.newMessage, customerName(workspace.feed.get(id)?.conversation?.customer), () => show(workspace, id, isDeskShown));
     }
   });
 
   const unreadIds = isDeskShown ? [] : ids.filter((id) => workspace.unread(id).length);
   return (
     <div class="conversation-offers" role="region" aria-label={t.offers}>
-      {offers.map((offer) => <Offer key={offer.id} offer={offer} />)}
+      {offers.map((offer) => <Offer key={offer.id} offer={offer} isDeskShown={isDeskShown} />)}
       {unreadIds[0] && (
         <p class="banner conversation-unread" role="status">
           <span class="conversation-offer-text">{t.unread(unreadIds.flatMap((id) => workspace.unread(id)).length)}</span>
-          <Button onClick={() => show(workspace, unreadIds[0] ?? '')}>{t.open}</Button>
+          <Button onClick={() => show(workspace, unreadIds[0] ?? '', isDeskShown)}>{t.open}</Button>
         </p>
       )}
     </div>
   );
 }
 
-function Offer({ offer }: { offer: LiveConversation }): VNode {
+function Offer({ offer, isDeskShown }: { offer: LiveConversation, isDeskShown: boolean }): VNode {
   const [{ session }, names, workspace, id] = [useApp(), useNames(), useWorkspace(), String(offer.id)];
   const conversation = useConversations([id])[0]?.conversation;
   const queue = names.queue(offer.queue);
@@ -92,7 +106,7 @@ function Offer({ offer }: { offer: LiveConversation }): VNode {
       <ChannelIcon channel={offer.channel} />
       <span class="conversation-offer-text" role="alert">{t.newConversation}: <bdi>{details.filter(Boolean).join(' · ')}</bdi></span>
       <Timer untilMs={offer.until_ms} />
-      <Button icon="check" variant="primary" shortcut="o" onClick={async () => await withErrorToast(() => actOn(id, 'ACCEPT')) && show(workspace, id)}>{t.accept}</Button>
+      <Button icon="check" variant="primary" shortcut="o" onClick={async () => await withErrorToast(() => actOn(id, 'ACCEPT')) && show(workspace, id, isDeskShown)}>{t.accept}</Button>
       <Button onClick={() => withErrorToast(() => actOn(id, 'DECLINE'))}>{t.decline}</Button>
     </p>
   );

@@ -1,25 +1,24 @@
 // One conversation with its transcript and its actions, for the agent who has it or for a supervisor who reads along.
 import type { VNode } from 'preact';
-import { useLayoutEffect, useState } from 'preact/hooks';
-import { changeAgent } from '../agent/agent-state.tsx';
-import { ApiError, can } from '../api/client.ts';
-import type { LiveConversation } from '../api/types.ts';
+import { useLayoutEffect } from 'preact/hooks';
+import { can } from '../api/client.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
-import { confirmAction } from '../ui/dialog.tsx';
-import { errorMessage, withErrorToast } from '../ui/errors.tsx';
+import { errorMessage } from '../ui/errors.tsx';
+import { formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { channelLabels } from './channels.tsx';
 import { Composer } from './composer.tsx';
+import { Actions, MessageMenu, TakeButton } from './conversation-actions.tsx';
 import { customerName } from './customer-name.ts';
 import { DispositionForm } from './disposition-form.tsx';
 import type { OutgoingMessage } from './drafts.ts';
 import { conversationStates, deliveryStates, t } from './messages.ts';
+import { defaultRecipients } from './recipients.ts';
 import { MessageText, NoteBadge, Transcript } from './transcript.tsx';
-import { TransferDialog } from './transfer-dialog.tsx';
-import { actOn, useConversations, useWorkspace } from './workspace.ts';
+import { actOn, useConversations, useOutboundInboxes, useWorkspace } from './workspace.ts';
 
 const STATES_WITH_AGENT = ['CONVERSATION_STATE_ACTIVE', 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER', 'CONVERSATION_STATE_WRAP_UP'];
 
@@ -27,6 +26,7 @@ export function ConversationPanel({ id }: { id: string }): VNode {
   const [{ session }, names, { feed, drafts, outbox }, [view]] = [useApp(), useNames(), useWorkspace(), useConversations([id])];
   const { conversation, live, messages = [] } = view ?? {};
   const isOwn = live?.agent === session.name && STATES_WITH_AGENT.includes(live.state);
+  const inboxes = useOutboundInboxes();
   const lastMessage = messages.at(-1)?.number ?? 0;
   useLayoutEffect(() => void outbox.flush(id), [outbox, id]);
   // The feed restarts when the tab becomes visible, which renders this component again.
@@ -41,6 +41,10 @@ export function ConversationPanel({ id }: { id: string }): VNode {
   const isOwnOffer = agent === session.name && state === 'CONVERSATION_STATE_OFFERED';
   const canWrite = live && !isOwnOffer && state !== 'CONVERSATION_STATE_WRAP_UP' && can(session, 'Conversations/SendConversationMessage');
   const pending = drafts.get(id).outbox.filter((message) => !messages.some((stored) => stored.id === message.id));
+  // Only a mailbox gives an e-mail a sender or recipients. A ticket from an API inbox has just a subject.
+  const hasMailbox = messages.some(({ email }) => email?.from || email?.to.length);
+  const replyToAll = hasMailbox ? defaultRecipients(customer, messages, inboxes.find(({ name }) => name === conversation.inbox)?.addresses ?? []) : undefined;
+  const canReopen = (!live || state === 'CONVERSATION_STATE_WRAP_UP') && channel !== 'CHANNEL_CHAT' && can(session, 'Conversations/ActOnConversation');
   const typist = view.isCustomerTyping ? customerName(customer) : view.isAgentTyping && !isOwn && names.agent(agent);
   return (
     <div class="conversation-panel">
@@ -50,20 +54,24 @@ export function ConversationPanel({ id }: { id: string }): VNode {
           <p class="muted">
             {[channelLabels[channel], names.queue(queue), !isOwn && names.agent(agent), conversationStates[state]].filter(Boolean).join(' · ')}{' '}
             {live && <Timer sinceMs={live.since_ms} untilMs={state === 'CONVERSATION_STATE_WRAP_UP' ? live.until_ms : 0} />}
+            {live?.follow_up_ms ? <> <span class="badge info">{t.followUpAt(formatTimestamp(live.follow_up_ms))}</span></> : null}
+            {live?.customer_away && !live.customer_left && <> <span class="badge warning" role="status">{t.visitorAway}</span></>}
           </p>
         </div>
-        {canWrite && <Actions conversation={live} isOwn={isOwn} lastMessage={lastMessage} />}
+        {canWrite && <Actions conversation={conversation} live={live} isOwn={isOwn} hasMailbox={hasMailbox} lastMessage={lastMessage} />}
+        {canReopen && <TakeButton id={id} action="REOPEN" />}
       </header>
       {warning}
-      <Transcript conversation={id} customer={customer} messages={messages} isLive>
+      <Transcript conversation={id} customer={customer} messages={messages} isLive
+        menu={(message) => <MessageMenu conversation={id} message={message} canForward={Boolean(canWrite) && isOwn && hasMailbox} />}>
         {pending.map((message) => <Pending key={message.id} conversation={id} message={message} />)}
       </Transcript>
       <p class="conversation-typing">{typist && t.isTyping(typist)}</p>
       {canWrite && (
-        <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn}
+        <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn} replyToAll={replyToAll}
           beforeReply={state === 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER' ? () => actOn(id, 'ACCEPT') : undefined} />
       )}
-      {isOwn && state !== 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER' && <DispositionForm conversation={live} />}
+      {isOwn && <DispositionForm conversation={live} />}
     </div>
   );
 }
@@ -84,49 +92,5 @@ function Pending({ conversation, message }: { conversation: string, message: Out
         </p>
       )}
     </li>
-  );
-}
-
-function Actions({ conversation, isOwn, lastMessage }: { conversation: LiveConversation, isOwn: boolean, lastMessage: number }): VNode {
-  const [{ session, live }, workspace, id] = [useApp(), useWorkspace(), String(conversation.id)];
-  const [isTransferring, setTransferring] = useState(false);
-  const { drafts, feed } = workspace;
-  const confirmDiscard = async (action: string): Promise<boolean> => (
-    !drafts.hasUnsentText(id) || confirmAction({ title: t.unsentTitle, text: t.unsentText, action, danger: true }));
-
-  /** Ends the user's turn, unless the customer has written something that the user has not seen. */
-  const finish = (action: 'CLOSE' | 'WAIT'): Promise<true | undefined> => withErrorToast(() => (
-    actOn(id, action, { last_message: lastMessage }).catch((error: unknown) => {
-      const hasWritten = (feed.get(id)?.live?.last_customer_message ?? 0) > lastMessage;
-      throw error instanceof ApiError && hasWritten ? new ApiError(error.code, t.newerMessage) : error;
-    })));
-
-  async function close(): Promise<void> {
-    if (await confirmDiscard(t.close) && await finish('CLOSE')) drafts.remove(id);
-  }
-
-  async function wait(): Promise<void> {
-    if (await finish('WAIT')) workspace.closeTab(id);
-  }
-
-  async function takeOver(): Promise<void> {
-    if (live.agents.get(session.name)?.state === 'logged-out') await changeAgent(session.name, 'LOG_IN');
-    await actOn(id, 'TAKE_OVER');
-    workspace.select(id, { focus: true });
-  }
-
-  function endTransfer(isTransferred: boolean): void {
-    setTransferring(false);
-    if (isTransferred) drafts.remove(id);
-  }
-
-  return (
-    <div class="buttons">
-      {!isOwn && can(session, 'Admin/MonitorCall') && <Button icon="headset" onClick={() => withErrorToast(takeOver)}>{t.takeOver}</Button>}
-      <Button icon="forward" onClick={async () => setTransferring(await confirmDiscard(t.transfer))}>{t.transfer}</Button>
-      {isOwn && conversation.state === 'CONVERSATION_STATE_ACTIVE' && !conversation.customer_left && <Button icon="clock" onClick={wait}>{t.waitForCustomer}</Button>}
-      <Button icon="check" onClick={close}>{t.close}</Button>
-      {isTransferring && <TransferDialog conversation={conversation} onClose={endTransfer} />}
-    </div>
   );
 }

@@ -1,6 +1,7 @@
 // What a user has typed in a conversation and not yet sent. It is kept in the browser until the user logs out, so it survives a reload.
 import type { Session } from '../api/types.ts';
 import { conversationDraftsPrefix } from '../shell/log-out.ts';
+import type { Recipients } from './recipients.ts';
 
 /** A draft that has not been touched for this long is deleted, because its conversation has probably ended elsewhere. */
 const EXPIRES_AFTER_MS = 7 * 86_400_000;
@@ -12,6 +13,8 @@ export interface OutgoingMessage {
   isNote: boolean;
   /** The names of its attachments, whose content is only in memory. */
   fileNames: string[];
+  /** For an e-mail that does not simply go to the customer. */
+  recipients?: Recipients;
   /** Why the server has refused it. */
   error?: string;
 }
@@ -21,6 +24,8 @@ export interface Draft {
   reply: string;
   note: string;
   isNote: boolean;
+  /** The recipients of the reply, once the user has changed them. */
+  recipients?: Recipients;
   outbox: OutgoingMessage[];
   /** The number of the last message that the user has seen. */
   seen: number;

@@ -31,6 +31,10 @@ function applyChange(before: ConversationView | undefined, change: ConversationC
   const deliveries = new Map(change.deliveries.map((delivery) => [delivery.number, delivery]));
   const messages = [...known, ...added].map((message) => deliveries.has(message.number) ? { ...message, ...deliveries.get(message.number) } : message);
   const { conversation, live, cursor } = change;
+  // A removal changes a message that the tab already has, so the next request reads all of them again.
+  if (known.length && added.some(({ event }) => event === 'CONVERSATION_NOTE_EVENT_CONTENT_REMOVED')) {
+    return { conversation, messages: [], live, cursor: undefined, isCustomerTyping: false, isAgentTyping: false };
+  }
   return { conversation, messages, live, cursor, isCustomerTyping: change.customer_typing, isAgentTyping: change.agent_typing };
 }
 

@@ -4,11 +4,12 @@ import type { ConversationAttachment } from '../api/types.ts';
 import { errorMessage, showError } from '../ui/errors.tsx';
 import { composerKey, type Drafts, type OutgoingMessage } from './drafts.ts';
 import { t } from './messages.ts';
+import { parseAddresses, type Recipients } from './recipients.ts';
 
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 5000;
 /** The timeout of a message with attachments, which allows for a slow uplink. */
-const UPLOAD_TIMEOUT_MS = 180_000;
+export const UPLOAD_TIMEOUT_MS = 180_000;
 const TEMPORARY_ERRORS = ['Unavailable', 'DeadlineExceeded', 'Aborted', 'Cancelled', 'Unknown'];
 
 export class Outbox {
@@ -18,14 +19,14 @@ export class Outbox {
   constructor(private readonly drafts: Drafts) {}
 
   /** Moves what is in the composer to the outbox. */
-  submit(conversation: string, isNote: boolean): void {
+  submit(conversation: string, isNote: boolean, recipients?: Recipients): void {
     const [draft, key] = [this.drafts.get(conversation), composerKey(conversation, isNote)];
     const [text, files] = [(isNote ? draft.note : draft.reply).trim(), this.drafts.files.get(key) ?? []];
     if (!text && !files.length) return;
 
-    const id = crypto.getRandomValues(new BigUint64Array(2)).join('-');
+    const id = newMessageId();
     this.drafts.files.set(id, files).delete(key);
-    this.drafts.edit(conversation, { [isNote ? 'note' : 'reply']: '', outbox: [...draft.outbox, { id, text, isNote, fileNames: files.map(({ name }) => name) }] });
+    this.drafts.edit(conversation, { [isNote ? 'note' : 'reply']: '', outbox: [...draft.outbox, { id, text, isNote, recipients, fileNames: files.map(({ name }) => name) }] });
     void this.flush(conversation);
   }
 
@@ -69,10 +70,11 @@ export class Outbox {
     }
   }
 
-  async #send(conversation: string, { id, text, isNote, fileNames }: OutgoingMessage): Promise<void> {
-    const attachments = await Promise.all(fileNames.map((_name, index) => encode(this.drafts.files.get(id)?.[index])));
+  async #send(conversation: string, { id, text, isNote, fileNames, recipients }: OutgoingMessage): Promise<void> {
+    const attachments = await Promise.all(fileNames.map((_name, index) => encodeFile(this.drafts.files.get(id)?.[index])));
     const timeout = attachments.length ? AbortSignal.timeout(UPLOAD_TIMEOUT_MS) : undefined;
-    await rpc('Conversations/SendConversationMessage', { conversation_id: conversation, id, text, note: isNote, attachments }, timeout);
+    const [to, cc] = [parseAddresses(recipients?.to ?? ''), parseAddresses(recipients?.cc ?? '')];
+    await rpc('Conversations/SendConversationMessage', { conversation_id: conversation, id, text, note: isNote, attachments, to, cc }, timeout);
   }
 
   #replace(conversation: string, id: string, message: OutgoingMessage | undefined): void {
@@ -81,7 +83,9 @@ export class Outbox {
   }
 }
 
-function encode(file: File | undefined): Promise<Request<ConversationAttachment>> {
+export const newMessageId = (): string => crypto.getRandomValues(new BigUint64Array(2)).join('-');
+
+export function encodeFile(file: File | undefined): Promise<Request<ConversationAttachment>> {
   return new Promise((resolve, reject) => {
     const fail = (): void => reject(new ApiError('NotFound', t.filesLost));
     if (!file) return fail();

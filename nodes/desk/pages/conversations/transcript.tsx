@@ -11,11 +11,12 @@ import { useNames } from '../ui/names.ts';
 import { Attachments, loadInlineImages } from './attachments.tsx';
 import { customerName } from './customer-name.ts';
 import { EmailFrame } from './email-frame.tsx';
-import { deliveryStates, t } from './messages.ts';
+import { deliveryStates, noteEvents, t } from './messages.ts';
 
 /** The message kinds that the style sheet places and colours. */
 const SIDES: Partial<Record<ConversationMessage['kind'], string>> = {
-  CONVERSATION_MESSAGE_KIND_REPLY: 'reply', CONVERSATION_MESSAGE_KIND_AUTO_REPLY: 'reply', CONVERSATION_MESSAGE_KIND_NOTE: 'note', CONVERSATION_MESSAGE_KIND_CUSTOMER_LEFT: 'event',
+  CONVERSATION_MESSAGE_KIND_REPLY: 'reply', CONVERSATION_MESSAGE_KIND_AUTO_REPLY: 'reply', CONVERSATION_MESSAGE_KIND_FORWARD: 'reply',
+  CONVERSATION_MESSAGE_KIND_NOTE: 'note', CONVERSATION_MESSAGE_KIND_CUSTOMER_LEFT: 'event',
 };
 const DELIVERY_BADGES: Partial<Record<MessageDeliveryState, string>> = { MESSAGE_DELIVERY_STATE_FAILED: 'badge danger', MESSAGE_DELIVERY_STATE_UNKNOWN: 'badge warning' };
 
@@ -26,14 +27,17 @@ interface TranscriptProps {
   messages: readonly ConversationMessage[];
   /** Keeps the newest message in view, unless the user has scrolled back. */
   isLive?: boolean;
+  /** Renders what the user can do with a message. */
+  menu?: (message: ConversationMessage) => VNode;
   /** The list items of the messages that are being sent. */
   children?: VNode[];
 }
 
-export function Transcript({ conversation, customer, messages, isLive, children = [] }: TranscriptProps): VNode {
+export function Transcript({ conversation, customer, messages, isLive, menu, children = [] }: TranscriptProps): VNode {
   const log = useRef<HTMLDivElement>(null);
   const isFollowing = useRef(true);
-  const newest = (): HTMLElement | null | undefined => log.current?.querySelector<HTMLElement>(':scope > ol > :last-child');
+  // An acknowledgement must not push the customer's question out of view.
+  const newest = (): HTMLElement | undefined => [...log.current?.querySelectorAll<HTMLElement>(':scope > ol > :not([data-acknowledgement])') ?? []].at(-1);
   // Of a long e-mail, the beginning matters, so the list scrolls to the top of the newest message and no further.
   useLayoutEffect(() => {
     if (!isLive || !log.current) return undefined;
@@ -50,7 +54,7 @@ export function Transcript({ conversation, customer, messages, isLive, children 
   return (
     <div ref={log} class="conversation-transcript" role="log" aria-label={t.messages} tabIndex={0} onScroll={onScroll}>
       <ol>
-        {messages.map((message) => <Message key={message.number} conversation={conversation} customer={customer} message={message} />)}
+        {messages.map((message) => <Message key={message.number} conversation={conversation} customer={customer} message={message} menu={menu} />)}
         {children}
       </ol>
     </div>
@@ -61,26 +65,38 @@ export function NoteBadge(): VNode {
   return <span class="conversation-note-label"><Icon name="lock" />{t.internalNote}</span>;
 }
 
-function Message({ conversation, customer, message }: Pick<TranscriptProps, 'conversation' | 'customer'> & { message: ConversationMessage }): VNode {
+function Message({ conversation, customer, message, menu }: Pick<TranscriptProps, 'conversation' | 'customer' | 'menu'> & { message: ConversationMessage }): VNode {
   const names = useNames();
   const { kind, author, sent_ms, delivery } = message;
   const side = SIDES[kind] ?? 'customer';
   const time = <time class="muted" title={formatDateTime(sent_ms)}>{formatTimestamp(sent_ms)}</time>;
   if (side === 'event') return <li data-side={side}><p class="muted">{t.customerLeft} {time}</p></li>;
+  // A desk server of the previous release sends no event.
+  if (message.event in noteEvents) {
+    const look = message.event === 'CONVERSATION_NOTE_EVENT_REPLY_FAILED' ? 'warning-box' : 'muted';
+    return <li data-side="event"><p class={look}>{labelOf(noteEvents, message.event)} {author && <bdi>{message.author_title || names.agent(author)}</bdi>} {time}</p></li>;
+  }
 
+  // A colleague of the customer, or the addressee of a forward, can write in the same thread.
+  const sender = message.email?.reply_to || message.email?.from;
+  const writer = sender && sender !== customer?.email ? sender : customerName(customer);
   return (
-    <li data-side={side}>
+    <li data-side={side} data-acknowledgement={kind === 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' || undefined}>
       <p class="conversation-byline">
         {side === 'note' && <NoteBadge />}
-        <b><bdi>{side === 'customer' ? customerName(customer) : kind === 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' ? t.autoReply : message.author_title || names.agent(author)}</bdi></b>
+        <b><bdi>{side === 'customer' ? writer : kind === 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' ? t.autoReply : message.author_title || names.agent(author)}</bdi></b>
         {time}
         {kind === 'CONVERSATION_MESSAGE_KIND_AUTOMATIC' && <span class="badge">{t.automatic}</span>}
+        {kind === 'CONVERSATION_MESSAGE_KIND_FORWARD' && <span class="badge">{t.forward}</span>}
+        {message.removed && <span class="badge warning">{t.removed}</span>}
         {kind === 'CONVERSATION_MESSAGE_KIND_RATING' && <span class="badge info">{t.rating(message.rating)}</span>}
         {delivery !== 'MESSAGE_DELIVERY_STATE_UNSPECIFIED' && <span class={DELIVERY_BADGES[delivery] ?? 'badge'}>{labelOf(deliveryStates, delivery)}</span>}
+        {menu?.(message)}
       </p>
       {message.email ? <EmailBody conversation={conversation} message={message} email={message.email} /> : <MessageText>{message.text}</MessageText>}
       <Attachments conversation={conversation} message={message} />
-      {[...message.notices, message.delivery_error].map((notice, index) => notice && <p key={index} class="warning-box">{notice}</p>)}
+      {message.notices.map((notice, index) => <p key={index} class="conversation-notice">{notice}</p>)}
+      {message.delivery_error && <p class="warning-box">{message.delivery_error}</p>}
     </li>
   );
 }

@@ -1,10 +1,11 @@
 // The state that a tab's conversation components share for as long as the user is logged in.
 import { useLayoutEffect } from 'preact/hooks';
-import { ApiError, rpc, type Request } from '../api/client.ts';
+import { ApiError, can, rpc, type Request } from '../api/client.ts';
 import type { LiveState } from '../api/live-state.ts';
-import type { ActOnConversationRequest, ConversationAction, ConversationMessage, LiveConversation, Session } from '../api/types.ts';
+import { textQueues } from '../api/session-queues.ts';
+import type { ActOnConversationRequest, ConversationAction, ConversationMessage, LiveConversation, OutboundInbox, Session } from '../api/types.ts';
 import { useApp, useLiveState } from '../shell/app-context.ts';
-import { useChanges } from '../ui/hooks.ts';
+import { useChanges, useQuery } from '../ui/hooks.ts';
 import { Drafts } from './drafts.ts';
 import { ConversationFeed, type ConversationView } from './feed.ts';
 import { Outbox } from './outbox.ts';
@@ -85,6 +86,13 @@ export function useOwnConversations(): { offers: LiveConversation[], accepted: L
   const all = useLiveState().agents.get(useApp().session.name)?.conversations ?? [];
   const offers = all.filter(({ state }) => state === 'CONVERSATION_STATE_OFFERED');
   return { offers, accepted: all.filter((conversation) => !offers.includes(conversation)) };
+}
+
+/** Returns the inboxes from which the user may write first. */
+export function useOutboundInboxes(): OutboundInbox[] {
+  const { session } = useApp();
+  const isPossible = textQueues(session).length > 0 && can(session, 'Conversations/StartConversation');
+  return useQuery(async () => isPossible ? (await rpc('Conversations/ListOutboundInboxes')).inboxes : [], [isPossible]).data ?? [];
 }
 
 type ActionName = ConversationAction extends infer Action ? Action extends `CONVERSATION_ACTION_${infer Name}` ? Name : never : never;

@@ -1,4 +1,4 @@
-// The page in the frame: the login button, or the agent's call, disposition, status and dial pad.
+// The page in the frame: the login button, or the agent's call, conversations, disposition, status and dial pad.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { ActiveCall } from '../agent/call-card.tsx';
@@ -9,6 +9,7 @@ import { DispositionForms } from '../agent/disposition-forms.tsx';
 import { isInThisTab, useMicrophoneDenied } from '../agent/microphone-permission.ts';
 import { PhoneStatus } from '../agent/phone-status.tsx';
 import { StatusCard } from '../agent/status-card.tsx';
+import { servesText, worksWithText } from '../api/agent-states.ts';
 import { AppContext, loginName, useApp, useLiveState, usePhone } from '../shell/app-context.ts';
 import { ContinuingCall } from '../shell/continuing-call.tsx';
 import { logOut } from '../shell/log-out.ts';
@@ -19,12 +20,16 @@ import { Button } from '../ui/button.tsx';
 import { showError, withErrorToast } from '../ui/errors.tsx';
 import { formatTimeWithSeconds } from '../ui/format.ts';
 import { useChanges } from '../ui/hooks.ts';
+import { lazy } from '../ui/lazy.tsx';
 import { common } from '../ui/messages.ts';
 import { dialFromKeypad } from './commands.ts';
 import { HostApi } from './host-api.ts';
 import type { HostConnection } from './host-connection.ts';
 import { EmbedLogin } from './login.ts';
 import { t } from './messages.ts';
+
+const AgentConversations = lazy(() => import('../conversations/agent-conversations.tsx'));
+const ConversationBanner = lazy(() => import('../conversations/conversation-banner.tsx'));
 
 export function EmbeddedPhone({ host }: { host: HostConnection }): VNode {
   const [[login, api]] = useState(() => {
@@ -91,10 +96,12 @@ function AgentCards({ onLoggedOut }: { onLoggedOut: () => void }): VNode {
       <header><h1>{title || name}</h1><Button icon="power" variant="plain" label={shellTexts.logOut} onClick={() => logOut(app, onLoggedOut)} /></header>
       {!live.isFresh && live.updatedAtMs > 0 && <p class="banner" role="alert">{shellTexts.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</p>}
       <SessionWarning />
+      {worksWithText(agent) && <ConversationBanner isDeskShown />}
       {needsAttention && <PhoneStatus />}
       {directory.handover && <Directory agent={agent} {...directory} />}
       {agent && calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}
-      {agent && <StatusCard agent={agent} campaignStage={campaignStage} canBecomeReady={!isMicrophoneDenied && !agent.disposition_due} />}
+      {agent && worksWithText(agent) && <AgentConversations agent={agent} />}
+      {agent && <StatusCard agent={agent} campaignStage={campaignStage} canBecomeReady={(!isMicrophoneDenied || servesText(agent)) && !agent.disposition_due} />}
       {agent && <DispositionForms agent={agent} calls={calls} recentCalls={[]} />}
       {isInThisTab(phone) && <DialPad phone={phone} isHidden={calls.length > 0} onDial={(number) => withErrorToast(() => dialFromKeypad(app, number))} />}
       {!needsAttention && <PhoneStatus />}

@@ -13,9 +13,17 @@ export function conversationDraftsPrefix(session: Session): string {
   return `conversation-draft ${loginName(session)} `;
 }
 
+function hasConversationDraft(session: Session): boolean {
+  return Object.keys(localStorage).filter((key) => key.startsWith(conversationDraftsPrefix(session))).some((key) => {
+    const { reply = '', note = '', outbox = [] } = JSON.parse(localStorage.getItem(key) ?? '{}') as { reply?: string, note?: string, outbox?: unknown[] };
+    return (reply + note).trim() || outbox.length;
+  });
+}
+
 export async function logOut(app: App, onLoggedOut: () => void): Promise<void> {
   const { session, live, phone } = app;
   if (hasUnsavedChanges() && !await confirmDiscard()) return;
+  if (hasConversationDraft(session) && !await confirmAction({ title: t.logOut, action: t.logOut, text: t.logOutWithDraft, danger: true })) return;
   const agent = live.agents.get(session.name);
   if (isWithCaller(agent) && phone?.call && !await confirmAction({ title: t.logOut, action: t.logOut, text: t.logOutInCall, danger: true })) return;
   await endSession(app).catch(() => undefined);

@@ -55,6 +55,7 @@ export const t = defineMessages({
   shortcuts: ['Keyboard shortcuts', 'Tastenkürzel', 'Горячие клавиши'],
   enabled: ['Enabled', 'Aktiviert', 'Включены'],
   disabled: ['Disabled', 'Deaktiviert', 'Выключены'],
+  logOutWithDraft: ['You have text in a conversation that has not been sent. Logging out discards it.', 'In einer Konversation steht noch ungesendeter Text. Beim Abmelden wird er verworfen.', 'В диалоге остался неотправленный текст. При выходе он будет удалён.'],
   logOutInCall: ['You are on a call. Logging out will end the call.', 'Sie sind im Gespräch. Wenn Sie sich abmelden, wird das Gespräch beendet.', 'Идёт разговор. Если вы выйдете, звонок завершится.'],
   callContinues: ['Your call is still connected. Log in again to hold or transfer it.', 'Ihr Gespräch ist weiterhin verbunden. Melden Sie sich erneut an, um es zu halten oder weiterzuleiten.', 'Разговор продолжается. Чтобы удержать или перевести звонок, войдите снова.'],
   broadcasts: ['Broadcasts', 'Mitteilungen', 'Объявления'],

@@ -6,6 +6,7 @@ import type { Channel, Conversation } from '../api/types.ts';
 import { FilterForm, type FilterField } from '../contacts/filter-form.tsx';
 import { PAGE_SIZE, Pager, usePaging } from '../contacts/paging.tsx';
 import { channelLabels, isText } from '../conversations/channels.tsx';
+import { EraseButton } from '../conversations/conversation-actions.tsx';
 import { parseConversationId } from '../conversations/conversation-id.ts';
 import { ConversationPanel } from '../conversations/conversation-panel.tsx';
 import { CustomerCard } from '../conversations/customer-card.tsx';
@@ -19,6 +20,7 @@ import { formatTimestamp } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
+import { BlockedSenders } from './blocked-senders.tsx';
 import { ConversationLink, Subject } from './conversation-table.tsx';
 import { BackLink } from './links.tsx';
 
@@ -38,7 +40,7 @@ function OneConversation({ id }: { id: string }): VNode {
   return (
     <div class="conversation-page">
       <section class="card" aria-label={t.conversation}><ConversationPanel id={id} /></section>
-      {conversation && <CustomerCard conversation={conversation} />}
+      {conversation && <div class="stack"><CustomerCard conversation={conversation} /><EraseButton id={id} /></div>}
     </div>
   );
 }
@@ -78,6 +80,7 @@ function Search(): VNode {
         </QueryResult>
         <Pager paging={paging} count={query.data?.conversations.length} nextToken={query.data?.next_page_token} />
       </section>
+      <BlockedSenders />
     </>
   );
 }

@@ -19,6 +19,7 @@ import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
+import { SelectionBar } from './conversation-selection.tsx';
 import { AgentLink, QueueLink } from './links.tsx';
 import { CardHeading } from './live-table.tsx';
 
@@ -46,12 +47,12 @@ export function ConversationTable(scope: Scope): VNode | null {
 }
 
 function OpenConversations({ queue, agent }: Scope): VNode {
-  const names = useNames();
+  const [{ session }, names, [selected, setSelected]] = [useApp(), useNames(), useState<ReadonlySet<string>>(new Set())];
   const [filter, setFilter] = useState<keyof typeof FILTERS>(queue || agent ? 'all' : 'handled');
   const paging = usePaging(filter);
   const page_token = paging.tokens.at(-1);
-  const query = useQuery(() => rpc('Conversations/ListOpenConversations', { queues: queue ? [queue] : [], agent, states: FILTERS[filter].states, page_size: PAGE_SIZE, page_token }),
-    [queue, agent, filter, page_token]);
+  const request = { queues: queue ? [queue] : [], agent, states: FILTERS[filter].states };
+  const query = useQuery(() => rpc('Conversations/ListOpenConversations', { ...request, page_size: PAGE_SIZE, page_token }), [queue, agent, filter, page_token]);
   useRefresh(query, REFRESH_MS);
 
   const columns: Column<OpenConversation>[] = [
@@ -63,16 +64,25 @@ function OpenConversations({ queue, agent }: Scope): VNode {
     { title: common.queue, render: ({ live }) => <QueueLink name={live?.queue ?? ''} /> },
     { title: common.agent, render: ({ live }) => live && <AgentLink name={live.agent} title={names.agent(live.agent)} /> },
   ];
+  if (can(session, 'Conversations/ActOnConversations')) {
+    const checkbox = (label: string, ids: string[]): VNode => (
+      <input type="checkbox" aria-label={label} checked={ids.length > 0 && ids.every((id) => selected.has(id))}
+        onChange={({ currentTarget }) => setSelected(new Set(currentTarget.checked ? [...selected, ...ids] : [...selected].filter((id) => !ids.includes(id))))} />
+    );
+    const heading = checkbox(t.selectPage, query.data?.conversations.map(({ live }) => String(live?.id)) ?? []);
+    columns.push({ title: t.select, heading, render: ({ live, customer }) => checkbox(`${t.select}: ${customerName(customer)}`, [String(live?.id)]) });
+  }
   return (
     <section class="card supervisor-conversations" aria-label={t.conversations}>
       <CardHeading title={query.data ? `${t.conversations}: ${formatNumber(query.data.total)}` : t.conversations}>
         <div class="buttons">
-          <select aria-label={t.shownConversations} value={filter} onChange={(event) => setFilter(event.currentTarget.value as keyof typeof FILTERS)}>
+          <select aria-label={t.shownConversations} value={filter} onChange={(event) => { setFilter(event.currentTarget.value as keyof typeof FILTERS); setSelected(new Set()); }}>
             <Options options={Object.entries(FILTERS).map(([value, { label }]) => [value, label])} />
           </select>
           <a href={routeTo(['supervisor', 'conversations'], { queue, agent })}>{t.searchConversations}</a>
         </div>
       </CardHeading>
+      {selected.size > 0 && <SelectionBar selected={selected} onSelect={setSelected} filter={request} total={query.data?.total ?? 0} onChanged={query.reload} />}
       <QueryResult query={query}>
         {({ conversations }) => <DataTable label={t.conversations} rows={conversations} rowKey={({ live }) => String(live?.id)} columns={columns} pageSize={PAGE_SIZE} emptyText={t.noneListed} />}
       </QueryResult>

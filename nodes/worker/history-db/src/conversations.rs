@@ -11,6 +11,7 @@
 
 mod append;
 mod apply;
+mod blocked_senders;
 mod changes;
 mod cleanup;
 mod customers;
@@ -20,6 +21,7 @@ mod erasure;
 mod journal;
 mod objects;
 mod reading;
+mod removal;
 mod rows;
 mod search;
 mod sms_spool;
@@ -92,6 +94,17 @@ impl MessageStore {
             }
             Request::CleanUp(cleanup, responder) => {
                 responder.reply(Box::pin(self.clean_up(&cleanup)).await?)
+            }
+            Request::ReportDelivery(change, responder) => {
+                Box::pin(self.report_delivery(tenant, change)).await?;
+                responder.reply(())
+            }
+            Request::ListBlocked(search, responder) => {
+                responder.reply(Box::pin(self.blocked_senders(tenant, &search)).await?)
+            }
+            Request::Unblock(sender, responder) => {
+                Box::pin(self.unblock(tenant, sender)).await?;
+                responder.reply(())
             }
         };
         Ok(result.into_inner())

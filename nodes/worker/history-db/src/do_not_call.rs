@@ -6,6 +6,7 @@
 
 pub(crate) mod campaign_contacts;
 pub(crate) mod registry;
+pub(crate) mod scopes;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -86,8 +87,8 @@ pub async fn add(
     }
     let count = insert_and_record(tx, tenant, &entries).await?;
 
-    // These two sources speak for one number, and not for a person.
-    entries.retain(|it| ![UNWANTED_SOURCE, registry::SOURCE].contains(&&*it.source));
+    // These sources speak for one number, and not for a person.
+    entries.retain(|it| it.source != UNWANTED_SOURCE && !scopes::covers_only_marketing(&it.source));
     let mut others = Vec::new();
     for entry in entries {
         // If START cannot lift the opt-out itself, it must not lift the other numbers either.

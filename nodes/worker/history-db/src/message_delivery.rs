@@ -10,17 +10,19 @@ use crate::{
 /// The `delivery_position` of a state that no entry of the message journal has yet.
 pub(crate) const NOT_JOURNALLED: u64 = 0;
 
-/// Returns true if a reply can go from one state to another.
+/// Returns true if a reply can go from one state to another. One in an API inbox begins without any.
 pub(crate) const fn may_follow(from: State, to: State) -> bool {
+    let is_on_its_way = matches!(from, State::Unspecified | State::Queued | State::Sending);
     match to {
         State::Unspecified => false,
         State::Queued => matches!(from, State::Sending),
         State::Sending => matches!(from, State::Queued),
-        State::Unknown => matches!(from, State::Queued | State::Sending),
-        State::Sent => matches!(from, State::Queued | State::Sending | State::Unknown),
+        State::Unknown => is_on_its_way,
+        State::Sent => is_on_its_way || matches!(from, State::Unknown),
         State::Delivered | State::Failed => {
-            matches!(from, State::Queued | State::Sending | State::Unknown | State::Sent)
+            is_on_its_way || matches!(from, State::Unknown | State::Sent)
         }
+        State::Read => !matches!(from, State::Failed | State::Read),
     }
 }
 

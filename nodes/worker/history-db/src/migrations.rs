@@ -124,6 +124,7 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(include_str!("../migrations/0003_figures.sql")),
         Script::Portable(include_str!("../migrations/0003_figure_views.sql")),
         Script::Postgres(include_str!("../migrations/0003_figures_postgres.sql")),
+        Script::Portable(include_str!("../migrations/0003_conversations.sql")),
     ]),
 ];
 
@@ -147,6 +148,8 @@ pub(crate) const FIGURE_SCHEMA: i64 = schema_for(Feature::VisitsAndWork.since())
 pub(crate) const CALLER_ID_SCHEMA: i64 = schema_for(Feature::CampaignCallerIds.since());
 /// The first schema version that has the mappings of planning files.
 pub(crate) const IMPORT_MAPPING_SCHEMA: i64 = schema_for(Feature::ImportMappings.since());
+/// The schema version with blocked senders and the purposes of text messages.
+pub(crate) const CONVERSATION_TURN_SCHEMA: i64 = schema_for(Feature::ConversationTurns.since());
 
 /// The key of the PostgreSQL advisory lock that a migrating worker holds: "cordbord" in ASCII.
 const ADVISORY_LOCK: i64 = 0x636f_7264_626f_7264;

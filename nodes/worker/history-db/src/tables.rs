@@ -53,6 +53,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("stored_unmatched_utterances", Rebuilt),
     ("team_members", Rebuilt),
     ("webhook_deliveries", Rebuilt),
+    ("blocked_senders", Recomputed),
     ("contact_categories", Recomputed),
     ("contact_changes", Recomputed),
     ("conversation_text_index", Recomputed),

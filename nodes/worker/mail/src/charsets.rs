@@ -8,7 +8,15 @@ pub(crate) fn decode(bytes: &[u8], charset: Option<&str>) -> (String, bool) {
     let is_utf8 = matches!(charset.as_str(), "utf-8" | "utf8");
     let is_declared = !is_utf8 && !matches!(charset.as_str(), "" | "us-ascii" | "ascii");
     // Clients that declare Latin-1 use Windows-1252, which has the euro sign and quotation marks.
-    let name = if charset == "iso-8859-1" { "windows-1252" } else { &charset };
+    let name = match charset.as_str() {
+        "iso-8859-1" => "windows-1252",
+        // Windows names the East Asian character sets after their code pages.
+        "cp932" | "windows-31j" | "ms932" => "shift_jis",
+        "cp936" | "ms936" => "gbk",
+        "cp949" | "ms949" => "euc-kr",
+        "cp950" | "ms950" => "big5",
+        name => name,
+    };
     let decoder = charset_decoder(name.as_bytes()).filter(|_| is_declared);
 
     match (str::from_utf8(bytes), decoder) {

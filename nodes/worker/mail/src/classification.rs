@@ -14,8 +14,11 @@ pub(crate) const LOOP_HEADER: &str = "X-Loop";
 /// The headers that only autoresponders set.
 const AUTO_REPLY_HEADERS: [&str; 5] =
     ["X-Autoreply", "X-Autorespond", "X-Autoresponder", "X-Autoreply-From", "X-Mail-Autoreply"];
-/// How autoresponders begin their subjects, before a colon.
-const AUTO_REPLY_SUBJECTS: [&str; 11] = [
+/// How autoresponders begin their subjects, before a colon. A customer may write that too, so it counts
+/// only in an answer to another e-mail.
+const AUTO_REPLY_SUBJECTS: [&str; 13] = [
+    "out of office",
+    "abwesend",
     "automatic reply",
     "auto reply",
     "auto-reply",
@@ -28,8 +31,6 @@ const AUTO_REPLY_SUBJECTS: [&str; 11] = [
     "réponse automatique",
     "respuesta automática",
 ];
-/// Such labels that a customer may write too. They count only in an answer to another e-mail.
-const ABSENCE_SUBJECTS: [&str; 2] = ["out of office", "abwesend"];
 /// The headers of mailing lists, newsletters and other programs.
 const BULK_HEADERS: [&str; 6] = [
     "List-Id",
@@ -125,8 +126,7 @@ pub(crate) fn classify(
         || precedence.contains("auto_reply")
         || has_any(&AUTO_REPLY_HEADERS)
         || value("X-Apple-Action") == "vacation"
-        || AUTO_REPLY_SUBJECTS.contains(&subject_label)
-        || ABSENCE_SUBJECTS.contains(&subject_label) && !email.references.is_empty()
+        || AUTO_REPLY_SUBJECTS.contains(&subject_label) && !email.references.is_empty()
     {
         return EmailKind::AutoReply;
     }
@@ -134,7 +134,7 @@ pub(crate) fn classify(
     let is_bulk = !submitted.is_empty() && !submitted.starts_with("no")
         || ["bulk", "list", "junk"].iter().any(|word| precedence.contains(word))
         || has_any(&BULK_HEADERS)
-        || ABSENCE_SUBJECTS.contains(&subject_label)
+        || AUTO_REPLY_SUBJECTS.contains(&subject_label)
         || is_from_server
         || [&email.from, &email.reply_to].into_iter().any(|address| belongs_to_program(address))
         || email.reply_address() == inbox
@@ -154,11 +154,28 @@ fn local_letters(address: &str) -> String {
     address.split('@').next().unwrap_or_default().replace(['-', '_', '.'], "")
 }
 
-/// Returns the message IDs of the e-mails that a bounce or a receipt is about.
+/// Returns the message IDs of the e-mails that a bounce or a receipt is about. A relay may have replaced
+/// them, so they follow those of the e-mails that these answered.
 pub(crate) fn reported_message_ids(parts: &[Part<'_>]) -> Vec<String> {
-    let fields =
-        ["Message-ID", "Original-Message-ID"].into_iter().flat_map(|it| report_fields(parts, it));
+    let names = ["In-Reply-To", "Message-ID", "Original-Message-ID"];
+    let fields = names.into_iter().flat_map(|it| report_fields(parts, it));
     fields.map(|id| id.trim_matches(['<', '>']).to_owned()).collect()
+}
+
+/// Returns the address that a bounce could not reach, in lower case, or an empty text.
+pub(crate) fn failed_recipient(headers: &Headers, parts: &[Part<'_>]) -> String {
+    let reported = report_fields(parts, "Final-Recipient").into_iter().next();
+    let field = reported.or_else(|| headers.lower_case("X-Failed-Recipients")).unwrap_or_default();
+    let address = field.rsplit(';').next().unwrap_or_default().trim_matches([' ', '<', '>']);
+    address.parse::<lettre::Address>().map(|_| address.to_lowercase()).unwrap_or_default()
+}
+
+/// Returns true if the receiving server has found that the sender's domain did not send the e-mail
+/// (RFC 8601). Only the first header is that server's own.
+pub(crate) fn has_failed_authentication(headers: &Headers) -> bool {
+    let results = headers.lower_case("Authentication-Results").unwrap_or_default();
+    let has = |result: &str| results.split([';', ' ', '\t', '\r', '\n']).any(|it| it == result);
+    has("dmarc=fail") || has("spf=fail") && !has("dkim=pass") && !has("dmarc=pass")
 }
 
 fn is_delivery_status(part: &Part<'_>) -> bool {

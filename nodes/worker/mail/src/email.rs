@@ -7,10 +7,10 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{
     ATTACHMENT_BYTES_MAX, ATTACHMENTS_MAX, EMAIL_BYTES_MAX, EmailKind, TEXT_BYTES_MAX, charsets,
-    classification::{classify, reported_message_ids},
+    classification::{classify, failed_recipient, has_failed_authentication, reported_message_ids},
     html,
     mime::{Headers, MimeParts, Part},
-    one_line, prefix,
+    one_line, prefix, special_parts,
 };
 
 /// The maximum number of recipients in `to` and in `cc`, and of references.
@@ -33,6 +33,9 @@ const LONG_TEXT: &str =
     "The text is too long, so its end is missing. The mailbox has the whole e-mail.";
 const LARGE_HTML: &str = "The HTML is too large, so only the plain text is shown.";
 const REMOTE_IMAGES: &str = "Remote images were blocked.";
+const UNREADABLE_IMAGE: &str = "An image inside the HTML could not be read.";
+const FORGED: &str =
+    "The sender's address has failed the mail server's checks, so it may be forged.";
 const NO_SENDER: &str = "The e-mail has no valid sender address, so it cannot be answered.";
 const OWN_SENDER: &str = "The e-mail is from the inbox's own address and has no Reply-To, so a reply reaches no customer.";
 const UNREADABLE: &str = "The e-mail could not be read. The mailbox still has it.";
@@ -64,6 +67,10 @@ pub struct Email {
     pub to: Vec<String>,
     /// The recipients of copies.
     pub cc: Vec<String>,
+    /// True if the mail server's SPF or DMARC check has failed.
+    pub may_be_forged: bool,
+    /// For a bounce, the address that could not be reached, or empty.
+    pub failed_recipient: String,
     /// When the last mail server received it, in Unix milliseconds.
     pub received_ms: Option<u64>,
     /// The plain text, including quoted text.
@@ -135,6 +142,12 @@ impl Email {
         if is_automatic {
             email.add_references(reported_message_ids(&mime.parts));
         }
+        if matches!(email.kind, EmailKind::Bounce(_)) {
+            email.failed_recipient = failed_recipient(&headers, &mime.parts);
+        }
+        email.may_be_forged = has_failed_authentication(&headers);
+
+        email.notify_if(email.may_be_forged && !is_automatic, FORGED);
         let is_truncated = bytes.len() > EMAIL_BYTES_MAX;
         email.notify_if(is_truncated, TRUNCATED);
         email.notify_if(mime.is_malformed, MALFORMED);
@@ -144,8 +157,13 @@ impl Email {
 
         let is_last_cut = is_truncated && mime.parts.last().is_some_and(|part| !is_body(part));
         let (bodies, files): (Vec<_>, Vec<_>) = mime.parts.into_iter().partition(is_body);
-        email.add_bodies(&bodies);
-        email.add_attachments(files, is_last_cut);
+        for explanation in files.iter().take(ATTACHMENTS_MAX).filter_map(special_parts::explanation)
+        {
+            email.notify_if(true, &explanation);
+        }
+        let mut all_files = email.add_bodies(&bodies);
+        all_files.extend(files);
+        email.add_attachments(all_files, is_last_cut);
         email
     }
 
@@ -191,7 +209,8 @@ impl Email {
         }
     }
 
-    fn add_bodies(&mut self, bodies: &[Part<'_>]) {
+    /// Returns the images that are embedded in the HTML.
+    fn add_bodies<'a>(&mut self, bodies: &[Part<'_>]) -> Vec<Part<'a>> {
         let has_alternative = |media_type: &str| {
             let mut parts =
                 bodies.iter().filter(|it| it.is_alternative && it.media_type == media_type);
@@ -234,12 +253,19 @@ impl Email {
         let text = without_controls(text.trim_end());
         self.notify_if(text.len() > TEXT_BYTES_MAX, LONG_TEXT);
         self.text = prefix(text.trim_start_matches('\n'), TEXT_BYTES_MAX).to_owned();
-        if has_markup {
-            let sanitised = html::sanitise(&markup);
-            self.notify_if(sanitised.html.is_none(), LARGE_HTML);
-            self.notify_if(sanitised.had_remote_images, REMOTE_IMAGES);
-            self.html = without_controls(&sanitised.html.unwrap_or_default());
+        if !has_markup {
+            return Vec::new();
         }
+
+        let sanitised = html::sanitise(&markup);
+        self.notify_if(sanitised.html.is_none(), LARGE_HTML);
+        self.notify_if(sanitised.had_remote_images, REMOTE_IMAGES);
+        self.html = without_controls(&sanitised.html.unwrap_or_default());
+        let urls = sanitised.embedded_images.iter().enumerate();
+        let images =
+            Vec::from_iter(urls.filter_map(|(at, url)| special_parts::embedded_image(at, url)));
+        self.notify_if(images.len() < sanitised.embedded_images.len(), UNREADABLE_IMAGE);
+        images
     }
 
     fn add_attachments(&mut self, files: Vec<Part<'_>>, is_last_cut: bool) {

@@ -83,19 +83,32 @@ pub(crate) struct SanitisedHtml {
     /// `None` if the document is too large.
     pub(crate) html: Option<String>,
     pub(crate) had_remote_images: bool,
+    /// The `data:` URLs of its images. The HTML refers to each by [`embedded_image_id`].
+    pub(crate) embedded_images: Vec<String>,
+}
+
+/// Returns the content ID under which an embedded image becomes an attachment.
+pub(crate) fn embedded_image_id(index: usize) -> String {
+    format!("embedded-{index}@cordboard.invalid")
 }
 
 /// Removes scripts, styles, forms and everything that would make a browser load anything.
 pub(crate) fn sanitise(document: &str) -> SanitisedHtml {
     let (mut html, mut open) = (String::new(), Vec::<String>::new());
     let (mut element_count, mut had_remote_images) = (0, false);
+    let mut embedded_images = Vec::new();
     for token in Tokens(document) {
         match token {
             Token::Text(text) => html.push_str(&text.replace('<', "&lt;")),
             Token::Start(name, attributes) => {
                 let source = attributes.get("src").filter(|_| name == "img").unwrap_or_default();
-                if name == "img" && !is_attached(&source) {
-                    had_remote_images |= !source.is_empty() && !source.starts_with("data:");
+                if source.get(..5).is_some_and(|scheme| scheme.eq_ignore_ascii_case("data:")) {
+                    html +=
+                        &format!("<img src=\"cid:{}\">", embedded_image_id(embedded_images.len()));
+                    embedded_images.push(source);
+                    element_count += 1;
+                } else if name == "img" && !is_attached(&source) {
+                    had_remote_images |= !source.is_empty();
                     html.push_str(&escape(&attributes.get("alt").unwrap_or_default()));
                 } else if is_kept(&name) && open.len() < DEPTH_MAX {
                     if REPEATED_ELEMENTS.contains(&name.as_str()) && open.last() == Some(&name) {
@@ -112,11 +125,15 @@ pub(crate) fn sanitise(document: &str) -> SanitisedHtml {
             }
         }
         if html.len() > HTML_BYTES_MAX || element_count > ELEMENTS_MAX {
-            return SanitisedHtml { html: None, had_remote_images };
+            return SanitisedHtml { html: None, had_remote_images, embedded_images };
         }
     }
     let html = SANITISER.clean(html.trim()).to_string();
-    SanitisedHtml { html: Some(html).filter(|it| it.len() <= HTML_BYTES_MAX), had_remote_images }
+    SanitisedHtml {
+        html: Some(html).filter(|it| it.len() <= HTML_BYTES_MAX),
+        had_remote_images,
+        embedded_images,
+    }
 }
 
 fn write_start_tag(html: &mut String, name: &str, attributes: Attributes<'_>) {

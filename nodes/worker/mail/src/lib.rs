@@ -13,13 +13,14 @@ pub mod imap_syntax;
 mod mime;
 mod quoted_text;
 mod reply;
+mod special_parts;
 mod transfer_encodings;
 
 pub use self::{
     classification::EmailKind,
     email::{Attachment, Email, is_parser_panic, parse},
     quoted_text::split_quoted_text,
-    reply::{ComposeError, OutgoingEmail, Quote, Reply},
+    reply::{ComposeError, OutgoingEmail, Quote, Reply, Topic},
 };
 
 /// How much of an e-mail is read. It holds [`ATTACHMENT_BYTES_MAX`] in Base64, and the text.

@@ -28,12 +28,16 @@ pub struct Reply {
     pub from: String,
     /// The inbox's display name.
     pub from_name: String,
-    /// The customer's address.
-    pub to: String,
-    /// The customer's display name.
+    /// The recipients.
+    pub to: Vec<String>,
+    /// The display name of the first recipient.
     pub to_name: String,
+    /// The recipients of copies.
+    pub cc: Vec<String>,
     /// The subject of the thread.
     pub subject: String,
+    /// What the e-mail does with that subject.
+    pub topic: Topic,
     /// The IDs of the thread's e-mails, oldest first. The last is the one that is answered.
     pub references: Vec<String>,
     /// The text.
@@ -48,9 +52,23 @@ pub struct Reply {
     pub is_automatic: bool,
 }
 
-/// A customer's message that a reply quotes.
+/// How an e-mail relates to the earlier ones of its thread.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Topic {
+    /// It answers one of them.
+    #[default]
+    Answer,
+    /// It passes one of them on, which it quotes in full.
+    Forward,
+    /// It is the first.
+    New,
+}
+
+/// A message that a reply quotes.
 #[derive(Debug, Clone, Default)]
 pub struct Quote {
+    /// Its sender's address.
+    pub from: String,
     /// When it arrived, in Unix milliseconds.
     pub at_ms: u64,
     /// Its text.
@@ -62,8 +80,8 @@ pub struct Quote {
 pub struct OutgoingEmail {
     /// The envelope's sender.
     pub from: Address,
-    /// The only recipient.
-    pub to: Address,
+    /// The envelope's recipients.
+    pub to: Vec<Address>,
     /// The headers and the body.
     pub bytes: Vec<u8>,
 }
@@ -74,8 +92,8 @@ pub enum ComposeError {
     /// The inbox's address is invalid.
     #[error("the inbox's address is invalid")]
     InvalidSender,
-    /// The customer's address is missing or invalid.
-    #[error("the customer has no valid e-mail address")]
+    /// A recipient's address is missing or invalid.
+    #[error("a recipient has no valid e-mail address")]
     InvalidRecipient,
     /// The e-mail library has refused the headers.
     #[error("the e-mail cannot be composed: {0}")]
@@ -86,7 +104,15 @@ impl Reply {
     /// Returns the e-mail in plain text, with its attachments.
     pub fn compose(self) -> Result<OutgoingEmail, ComposeError> {
         let from = parse_address(&self.from).ok_or(ComposeError::InvalidSender)?;
-        let to = parse_address(&self.to).ok_or(ComposeError::InvalidRecipient)?;
+        let parse = |list: &[String]| {
+            let parsed: Option<Vec<_>> = list.iter().map(|it| parse_address(it)).collect();
+            parsed.ok_or(ComposeError::InvalidRecipient)
+        };
+        let to = parse(&self.to)?;
+        let cc = parse(&self.cc)?;
+        let mut recipients = [&to[..], &cc[..]].concat();
+        recipients.sort_unstable();
+        recipients.dedup();
         let mailbox = |name: &str, address: &Address| {
             Mailbox::new(Some(one_line(name, 200)).filter(|it| !it.is_empty()), address.clone())
         };
@@ -97,11 +123,16 @@ impl Reply {
         let domain = if is_message_id(from.domain()) { from.domain() } else { "cordboard.invalid" };
         let mut builder = Message::builder()
             .from(mailbox(&self.from_name, &from))
-            .to(mailbox(&self.to_name, &to))
-            .envelope(Envelope::new(Some(from.clone()), vec![to.clone()])?)
+            .envelope(Envelope::new(Some(from.clone()), recipients.clone())?)
             .subject(self.reply_subject())
             .message_id(Some(format!("<{}@{domain}>", self.id_left)))
             .raw_header(header(LOOP_HEADER, from.as_ref()));
+        for (index, address) in to.iter().enumerate() {
+            builder = builder.to(mailbox(if index == 0 { &self.to_name } else { "" }, address));
+        }
+        for address in &cc {
+            builder = builder.cc(mailbox("", address));
+        }
         let valid = self.references.iter().filter(|id| is_message_id(id));
         let mut references: Vec<_> = valid.map(|id| format!("<{id}>")).collect();
         if let Some(answered) = references.last().cloned() {
@@ -123,7 +154,7 @@ impl Reply {
             builder
                 .multipart(files.fold(MultiPart::mixed().singlepart(text), MultiPart::singlepart))?
         };
-        Ok(OutgoingEmail { from, to, bytes: message.formatted() })
+        Ok(OutgoingEmail { from, to: recipients, bytes: message.formatted() })
     }
 
     fn reply_subject(&self) -> String {
@@ -131,7 +162,11 @@ impl Reply {
         let lower_case = subject.to_lowercase();
         if subject.is_empty() {
             one_line(if self.from_name.is_empty() { &self.from } else { &self.from_name }, 200)
-        } else if REPLY_PREFIXES.iter().any(|prefix| lower_case.starts_with(prefix)) {
+        } else if self.topic == Topic::Forward {
+            format!("Fwd: {subject}")
+        } else if self.topic == Topic::New
+            || REPLY_PREFIXES.iter().any(|prefix| lower_case.starts_with(prefix))
+        {
             subject
         } else {
             format!("Re: {subject}")
@@ -147,10 +182,9 @@ impl Reply {
             // The attribution has no words, because the customer's language is unknown.
             let time = DateTime::from_timestamp((quote.at_ms / 1_000).cast_signed()).to_rfc3339();
             let time = prefix(&time, 16).replace('T', " ");
-            body += &format!("\n\n{time} UTC, <{}>:", self.to);
-            prefix(&quote.text, QUOTE_BYTES_MAX)
-                .lines()
-                .for_each(|line| body.extend(["\n> ", line]));
+            body += &format!("\n\n{time} UTC, <{}>:", one_line(&quote.from, 255));
+            let bytes_max = if self.topic == Topic::Forward { usize::MAX } else { QUOTE_BYTES_MAX };
+            prefix(&quote.text, bytes_max).lines().for_each(|line| body.extend(["\n> ", line]));
         }
         // A lone carriage return could end the message early on a careless SMTP server.
         body.replace("\r\n", "\n").replace('\r', "\n").replace('\0', "")

@@ -2,7 +2,7 @@
 
 use api_types::{
     sms::{Delivery, InboundPart, decode_gsm},
-    v1::{Country, SmsInbound, SmsProvider, SmsReceipt},
+    v1::{Country, SmsInbound, SmsProvider, SmsReceipt, SmscAlphabet},
 };
 use rusmpp::values::Ton;
 
@@ -14,6 +14,8 @@ use crate::{
 /// The bits of `esm_class` that give the message type (section 5.2.12).
 const MESSAGE_TYPE_MASK: u8 = 0x3c;
 const DELIVERY_RECEIPT: u8 = 0x04;
+/// The `data_coding` of ISO 8859-1 (section 5.2.19).
+const LATIN_1: u8 = 0x03;
 /// The names that receipts use for the values of `message_state` from 1 (section 5.2.28).
 const STATES: [&str; 8] =
     ["ENROUTE", "DELIVRD", "EXPIRED", "DELETED", "UNDELIV", "ACCEPTD", "UNKNOWN", "REJECTD"];
@@ -57,7 +59,9 @@ impl DeliverSm<'_> {
         {
             (header, body) = divided;
         }
-        let units = decode_text(self.data_coding, body);
+        let alphabet = provider.smpp.as_ref().map(|smpp| smpp.default_alphabet());
+        let is_latin1 = self.data_coding == 0 && alphabet == Some(SmscAlphabet::Latin1);
+        let units = decode_text(if is_latin1 { LATIN_1 } else { self.data_coding }, body);
         let message = SmsInbound {
             provider: Some(provider.clone()),
             from: normalise(&self.source, country),

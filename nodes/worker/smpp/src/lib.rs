@@ -4,8 +4,8 @@ mod deliver_sm;
 mod delivery;
 
 use api_types::{
-    sms::{Alphabet, split},
-    v1::SmppSettings,
+    sms::{Alphabet, split, split_latin1},
+    v1::{SmppSettings, SmscAlphabet},
 };
 pub use delivery::{MalformedPdu, delivery};
 pub use rusmpp::{Command, CommandId, CommandStatus, Pdu, pdus};
@@ -124,9 +124,11 @@ pub fn submit_pdus(
     sender: &str,
     recipient: &str,
     text: &str,
-    reference: u8,
+    (reference, default_alphabet): (u8, SmscAlphabet),
 ) -> Result<Vec<SubmitSm>, String> {
     let mut pdu = SubmitSm::default();
+    // The library's default would announce an acknowledgement (section 5.2.12).
+    pdu.esm_class = 0_u8.into();
     (pdu.source_addr_ton, pdu.source_addr_npi) = if sender.starts_with('+') {
         (Ton::International, Npi::Isdn)
     } else if sender.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -143,7 +145,10 @@ pub fn submit_pdus(
     (pdu.source_addr, pdu.destination_addr) = (address(sender)?, address(recipient)?);
     // This asks for a receipt on success and on failure (section 5.2.17).
     pdu.registered_delivery = 1_u8.into();
-    let (alphabet, segments) = split(text);
+    let (alphabet, segments) = match default_alphabet {
+        SmscAlphabet::Latin1 => split_latin1(text),
+        SmscAlphabet::Gsm | SmscAlphabet::Unspecified => split(text),
+    };
     pdu.data_coding = match alphabet {
         Alphabet::Gsm => DataCoding::McSpecific,
         Alphabet::Ucs2 => DataCoding::Ucs2,

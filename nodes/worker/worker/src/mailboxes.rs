@@ -79,7 +79,7 @@ struct SessionSettings {
 
 enum Client {
     Imap(Box<Importer>),
-    Smtp(ReplySender),
+    Smtp(Box<ReplySender>),
 }
 
 /// What one task works with.
@@ -172,7 +172,7 @@ impl Session {
     fn new(protocol: MailProtocol, settings: SessionSettings) -> Self {
         let client = match protocol {
             MailProtocol::Imap => Client::Imap(Box::default()),
-            MailProtocol::Smtp => Client::Smtp(ReplySender::default()),
+            MailProtocol::Smtp => Client::Smtp(Box::default()),
         };
         Self { settings, client, failures: 0, backoff: None }
     }

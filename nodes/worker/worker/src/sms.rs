@@ -6,6 +6,7 @@
 mod handover;
 mod http_sender;
 mod long_messages;
+mod media;
 mod pacer;
 mod receiver;
 mod session;
@@ -45,6 +46,7 @@ use crate::{
 /// Runs the SMS tasks of all of a worker's streams. Dropping it aborts its sessions.
 pub(crate) struct SmsRunner {
     transport: Arc<HttpTransport>,
+    media_client: Arc<crate::outbound_http::OutboundHttpClient>,
     /// The port of this process's health server, which connections must not reach.
     own_port: Option<u16>,
     sessions: Mutex<JoinSet<()>>,
@@ -58,6 +60,7 @@ impl SmsRunner {
     pub(crate) fn new(transport: &Arc<HttpTransport>, own_port: Option<u16>) -> Self {
         let (transport, is_stopping) = (Arc::clone(transport), watch::Sender::new(false));
         Self {
+            media_client: Arc::new(crate::outbound_http::OutboundHttpClient::new(&transport)),
             transport,
             own_port,
             sessions: Mutex::default(),
@@ -85,6 +88,10 @@ impl SmsRunner {
                 temporary("an SMS inbox needs --recording-store on every worker with the database")
             }),
             refused: self.refused.clone(),
+            media: task.context.clone().map(|context| media::MediaFetcher {
+                client: Arc::clone(&self.media_client),
+                context: OutboundRequestContext::new(context, self.own_port),
+            }),
         };
         let visibility = operation.visibility.as_ref();
         let unsupported = || temporary("upgrade the worker for this SMS task");

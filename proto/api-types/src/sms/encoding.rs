@@ -36,7 +36,23 @@ pub enum Alphabet {
 /// Encodes a text and returns its segments. No character is divided between two segments.
 #[must_use]
 pub fn split(text: &str) -> (Alphabet, Vec<Vec<u8>>) {
-    let gsm: Option<Vec<Vec<u8>>> = text.chars().map(encode_gsm).collect();
+    split_characters(text, text.chars().map(encode_gsm).collect())
+}
+
+/// Like [`split`], for an SMSC that takes GSM characters in Latin-1 and converts them itself. A text with
+/// a GSM character that Latin-1 lacks, such as the euro sign, is sent in UCS-2.
+#[must_use]
+pub fn split_latin1(text: &str) -> (Alphabet, Vec<Vec<u8>>) {
+    let is_latin1 = text.chars().all(|it| u8::try_from(it).is_ok());
+    let gsm = text.chars().map(encode_gsm).collect::<Option<_>>().filter(|_| is_latin1);
+    let (alphabet, mut segments) = split_characters(text, gsm);
+    for segment in segments.iter_mut().filter(|_| alphabet == Alphabet::Gsm) {
+        *segment = decode_gsm(segment).chars().filter_map(|it| u8::try_from(it).ok()).collect();
+    }
+    (alphabet, segments)
+}
+
+fn split_characters(text: &str, gsm: Option<Vec<Vec<u8>>>) -> (Alphabet, Vec<Vec<u8>>) {
     let (alphabet, characters, single_bytes, segment_bytes) = match gsm {
         Some(characters) => (Alphabet::Gsm, characters, 160, 153),
         None => (Alphabet::Ucs2, text.chars().map(encode_ucs2).collect(), 140, 134),

@@ -30,6 +30,14 @@ pub fn classify(text: &str, provider: &SmsProvider) -> SmsIntent {
     }
 }
 
+/// Returns true if a reply is only an opt-out keyword.
+#[must_use]
+pub fn is_keyword(text: &str, provider: &SmsProvider) -> bool {
+    let reply = keyword_form(text);
+    OPT_OUT_KEYWORDS.contains(&reply.as_str())
+        || provider.opt_out_keywords.iter().any(|keyword| keyword_form(keyword) == reply)
+}
+
 /// Returns true if the provider answers this reply itself. Providers match their keywords exactly,
 /// apart from case.
 #[must_use]

@@ -167,6 +167,9 @@ pub mod conversations {
         Erase(EraseConversations as request) -> (erased: ErasedConversations)
             => if request.dry_run { REQUEST } else { REQUEST.outside() }.timeout_s(600);
         CleanUp(MessageCleanup) -> (has_more: bool) => REQUEST.budget(Budget::RecordingJobs).timeout_s(300);
+        ReportDelivery(DeliveryChange) -> () => REQUEST.outside();
+        ListBlocked(BlockedSenderSearch) -> (blocked: Vec<BlockedSender>) => REQUEST;
+        Unblock(BlockedSender) -> () => REQUEST.outside();
     }
 }
 

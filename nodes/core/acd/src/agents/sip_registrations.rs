@@ -9,7 +9,7 @@ use crate::Name;
 use crate::call_store::CallLeg;
 use crate::commands::{CommandAccepted, CommandReply, invalid, limit_reached};
 use crate::context::Context;
-use crate::router_state::{SipContact, VOICE};
+use crate::router_state::{SipContact, TextClient, VOICE};
 use crate::slab_table::AgentKey;
 use crate::tenant_limits::CONTACT_SECONDS_MAX;
 
@@ -141,8 +141,19 @@ pub(crate) fn expire_contacts(cx: &mut Context<impl AgentHooks>, key: AgentKey) 
     let is_due = agent.logout_at.take_if(|at| *at <= now).is_some();
     update_contacts(cx, key, |contacts| contacts.retain(|contact| contact.expires > now));
     let agent = &cx.router[key];
-    if is_due && !agent.reachable() && !agent.is_logged_out() {
+    let is_offline = !agent.reachable() && agent.text_client != TextClient::Connected;
+    if is_due && is_offline && !agent.is_logged_out() {
         stop_taking_calls(cx, key, NextPresence::LoggedOut, "offline");
+    }
+}
+
+/// Starts the grace period of an agent whose browser has gone, unless they have another phone.
+pub(crate) fn start_offline_logout(cx: &mut Context, key: AgentKey) {
+    let at = cx.now + u64::from(cx.centre.offline_logout_seconds) * 1000;
+    let agent = &mut cx.router[key];
+    if !agent.reachable() && !agent.is_logged_out() {
+        agent.logout_at.get_or_insert(at);
+        set_contacts_timer(cx, key);
     }
 }
 

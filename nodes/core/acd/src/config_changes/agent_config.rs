@@ -16,8 +16,8 @@ use crate::config_document::{self, Documents, StartState, key_of};
 use crate::context::Context;
 use crate::parts::{self, Parts};
 use crate::router_state::{
-    Agent, AgentSettings, ForwardingRule, VOICE, VoiceAgent, channel_of, routing_channel,
-    state_name,
+    Agent, AgentSettings, ForwardingRule, TextClient, VOICE, VoiceAgent, channel_of,
+    routing_channel, state_name,
 };
 use crate::slab_table::{AgentKey, QueueKey};
 use crate::statistics;
@@ -54,8 +54,9 @@ pub(super) fn routing_config(
     let Some(document) = document else { return config };
 
     // An agent needs no phone for text. The router ignores the channels of which they have no queue.
+    let has_client = cx.router[key].text_client != TextClient::Disconnected;
     for channel in text_channels_of(cx, document) {
-        config.reachable[routing_channel(channel).index()] = true;
+        config.reachable[routing_channel(channel).index()] = has_client;
     }
     for channel in [Channel::Chat, Channel::Sms, Channel::Email] {
         let capacity = u8::try_from(document.channel_capacity(channel)).unwrap_or(u8::MAX);

@@ -28,9 +28,15 @@ pub(crate) struct OpenConversation {
     pub(crate) closed_ms: u64,
     pub(crate) last_message: u32,
     pub(crate) last_customer_message: u32,
-    /// When the customer's oldest unanswered message was stored.
+    /// Since when the centre owes the customer a message.
     pub(crate) unanswered_since: Option<Timestamp>,
+    /// When the customer's last question arrived. It stays after the answer, which may still fail.
+    pub(crate) asked_at: Option<Timestamp>,
+    /// When it returns to an agent although the customer has not written.
+    pub(crate) follow_up_at: Option<Timestamp>,
     pub(crate) has_customer_left: bool,
+    /// True while a chat visitor's browser is not connected.
+    pub(crate) is_customer_away: bool,
     pub(crate) transferred_by: Option<Name>,
     pub(crate) contact: Contact,
     pub(crate) timer: Option<Timestamp>,
@@ -53,7 +59,7 @@ pub(crate) enum RoutingState {
         agent: AgentKey,
         idle_at: Option<Timestamp>,
     },
-    /// It closes at `until`.
+    /// At `until`, it returns to its queue if the centre owes a message, and otherwise closes.
     WaitingForCustomer {
         until: Timestamp,
     },
@@ -70,7 +76,13 @@ pub(crate) struct Contact {
     pub(crate) started_at: Timestamp,
     pub(crate) first_message: u32,
     pub(crate) customer_messages: u32,
+    /// The replies, including the `failed_replies`.
     pub(crate) replies: u32,
+    pub(crate) failed_replies: u32,
+    /// True if an agent or an API client has begun the contact.
+    pub(crate) is_outbound: bool,
+    /// True for a chat that arrived while its queue was closed, whose visitor is not expected to wait.
+    pub(crate) is_after_hours: bool,
     pub(crate) first_reply_at: Option<Timestamp>,
     pub(crate) answered_at: Option<Timestamp>,
     pub(crate) offers: u32,
@@ -96,6 +108,17 @@ impl OpenConversation {
         const ODD_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
         let earlier_messages = u64::from(self.contact.first_message.saturating_sub(1));
         self.id.wrapping_add(earlier_messages.wrapping_mul(ODD_MULTIPLIER))
+    }
+
+    /// Returns true if a timeout must not close the conversation.
+    pub(crate) fn is_owed(&self) -> bool {
+        self.unanswered_since.is_some() || self.follow_up_at.is_some()
+    }
+
+    /// Returns true if a visitor who goes away has abandoned the chat.
+    pub(crate) fn can_be_abandoned(&self) -> bool {
+        let Contact { answered_at, replies, is_after_hours, .. } = self.contact;
+        self.state.is_in_queue() && answered_at.is_none() && replies == 0 && !is_after_hours
     }
 
     /// Returns the name of the agent whom users see with the conversation, or an empty string.

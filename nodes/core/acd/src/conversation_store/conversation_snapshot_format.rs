@@ -42,6 +42,9 @@ message! {
         contact: required message<SavedContact> = 19,
         timer: optional uint64 = 20 as time,
         closed_ms: uint64 = 21,
+        asked_at: optional uint64 = 22 as time,
+        follow_up_at: optional uint64 = 23 as time,
+        is_customer_away: bool = 24,
     }
 
     SavedConversationItem {
@@ -74,6 +77,9 @@ stored! {
         parts: repeated message<CallPart> = 12,
         wrap_ups: repeated message<CallPart> = 13,
         dispositions: repeated message<DispositionRecord> = 14,
+        failed_replies: uint32 = 15,
+        is_outbound: bool = 16,
+        is_after_hours: bool = 17,
     }
 }
 
@@ -120,7 +126,10 @@ pub(crate) fn save_conversation(
         last_message: row.last_message,
         last_customer_message: row.last_customer_message,
         unanswered_since: row.unanswered_since,
+        asked_at: row.asked_at,
+        follow_up_at: row.follow_up_at,
         has_customer_left: row.has_customer_left,
+        is_customer_away: row.is_customer_away,
         transferred_by: row.transferred_by.save(),
         contact: row.contact.save(),
         timer: row.timer,
@@ -166,7 +175,10 @@ pub(crate) fn restore_conversation(
         last_message: saved.last_message,
         last_customer_message: saved.last_customer_message,
         unanswered_since: saved.unanswered_since,
+        asked_at: saved.asked_at,
+        follow_up_at: saved.follow_up_at,
         has_customer_left: saved.has_customer_left,
+        is_customer_away: saved.is_customer_away,
         transferred_by: SnapshotValue::restore(saved.transferred_by)?,
         contact: SnapshotValue::restore(saved.contact)?,
         timer: saved.timer,

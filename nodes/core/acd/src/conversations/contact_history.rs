@@ -87,9 +87,12 @@ pub(super) fn count_reply(
     at: Timestamp,
 ) {
     let contact = cx.conversations.contact_mut(key);
-    let first_reply_ms = (contact.replies == 0).then(|| at.saturating_sub(contact.started_at));
+    let is_first = contact.replies == 0 && !contact.is_outbound;
+    let first_reply_ms = is_first.then(|| at.saturating_sub(contact.started_at));
     contact.replies += 1;
-    contact.first_reply_at.get_or_insert(at.max(contact.started_at));
+    if !contact.is_outbound {
+        contact.first_reply_at.get_or_insert(at.max(contact.started_at));
+    }
 
     let count = |counts: &mut Counts| {
         counts.messages_sent += 1;
@@ -97,6 +100,15 @@ pub(super) fn count_reply(
         counts.first_reply_ms += first_reply_ms.unwrap_or(0);
     };
     count_for_both(cx, key, author, count);
+}
+
+/// Takes a reply out of the contact's record. The reply may belong to an earlier contact.
+pub(super) fn count_failed_reply(cx: &mut Context, key: ConversationKey) {
+    let contact = cx.conversations.contact_mut(key);
+    contact.failed_replies = contact.replies.min(contact.failed_replies + 1);
+    if contact.failed_replies == contact.replies {
+        contact.first_reply_at = None;
+    }
 }
 
 pub(super) fn count_customer_message(cx: &mut Context, key: ConversationKey) {
@@ -333,13 +345,15 @@ pub(super) fn write_contact(cx: &mut Context, row: OpenConversation) {
     let contact = row.contact;
     let work = figures::count_conversation_work(cx, row.channel, &contact);
 
+    let direction =
+        if contact.is_outbound { CallDirection::Outbound } else { CallDirection::Inbound };
     let last_part = contact.parts.last().cloned().unwrap_or_default();
     let cdr = CallRecord {
         call: id,
         queue: cx.router[row.item.queue].name().to_string(),
         agent: last_part.agent,
         team: last_part.team,
-        direction: CallDirection::Inbound.into(),
+        direction: direction.into(),
         offered_ms: contact.started_at,
         answered_ms: contact.answered_at.unwrap_or_default(),
         ended_ms: if is_wrapped_up { row.since } else { cx.now },
@@ -363,7 +377,7 @@ pub(super) fn write_contact(cx: &mut Context, row: OpenConversation) {
         first_message: contact.first_message,
         last_message: row.last_message,
         customer_messages: contact.customer_messages,
-        replies: contact.replies,
+        replies: contact.replies - contact.failed_replies,
         first_reply_ms: contact.first_reply_at.unwrap_or_default(),
         dispositions: contact.dispositions,
         wrap_ups: contact.wrap_ups,

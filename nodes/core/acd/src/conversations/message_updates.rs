@@ -8,13 +8,15 @@ use core_types::v1::{
     ConversationUpdateKind, Inbox,
 };
 
-use super::contact_history::{self, Ending};
-use super::queueing::{self, Restriction};
+use super::contact_history;
+use super::has_turns;
+use super::opening::{self, Route};
+use super::queueing;
 use super::transitions::{self, Cause};
 use crate::commands::{CommandAccepted, CommandReply, invalid, stale};
 use crate::context::Context;
-use crate::conversation_store::{Contact, OpenConversation, RoutingState};
-use crate::router_state::{channel_of, is_text_queue};
+use crate::conversation_store::RoutingState;
+use crate::router_state::is_text_queue;
 use crate::slab_table::{ConversationKey, QueueKey};
 use crate::state_machine_output::RecordKind;
 use crate::tenant_limits::{PRIORITY_DEFAULT, UNKNOWN_INBOX_MS};
@@ -73,7 +75,10 @@ pub(crate) fn close_unrouted(cx: &mut Context) {
     }
 }
 
-fn apply_update(cx: &mut Context, update: ConversationUpdate) {
+fn apply_update(cx: &mut Context, mut update: ConversationUpdate) {
+    if !has_turns(cx) {
+        (update.queue, update.started_ms) = Default::default();
+    }
     let kind = update.kind();
     let Some(key) = cx.conversations.find(update.conversation) else {
         return apply_to_closed_conversation(cx, update);
@@ -87,11 +92,22 @@ fn apply_update(cx: &mut Context, update: ConversationUpdate) {
     if update.number <= cx.conversations[key].last_message {
         return;
     }
+    if kind == ConversationUpdateKind::CustomerMessage && answers_outbound_contact(cx, key) {
+        return continue_as_inbound(cx, key, update);
+    }
     cx.conversations.update(key, |row| row.last_message = update.number);
 
     match kind {
         ConversationUpdateKind::CustomerMessage => customer_wrote(cx, key, &update),
-        ConversationUpdateKind::Reply => replied(cx, key, &update),
+        ConversationUpdateKind::ReplyFailed => reply_failed(cx, key, &update),
+        // The conversation was closed when its user asked, so it has just been reopened otherwise.
+        ConversationUpdateKind::Reopened => {
+            let was_answered = transitions::owe_message(cx, key);
+            call_agent(cx, key, was_answered, Cause { reason: "reopened", by: &update.agent });
+        }
+        ConversationUpdateKind::Reply | ConversationUpdateKind::Started => {
+            replied(cx, key, &update)
+        }
         ConversationUpdateKind::CustomerLeft => {
             cx.conversations.update(key, |row| row.has_customer_left = true);
             transitions::close(cx, key, "caller", Cause::automatic("customer-left"));
@@ -112,57 +128,58 @@ fn apply_to_closed_conversation(cx: &mut Context, update: ConversationUpdate) {
         cx.timers.update(TenantTimer::UnknownInbox, &mut cx.conversations.unrouted_until, until);
         return cx.conversations.unrouted.push(update);
     };
-    if update.kind() == ConversationUpdateKind::CustomerMessage {
-        let priority = if inbox.priority == 0 { PRIORITY_DEFAULT } else { inbox.priority.min(9) };
-        open(cx, &update, queue, priority as u8);
-    }
+    let priority = if inbox.priority == 0 { PRIORITY_DEFAULT } else { inbox.priority.min(9) };
+    let at = stored_at(cx, &update);
+    opening::open(cx, &update, Route { queue, priority: priority as u8 }, at);
 }
 
-/// Queues a conversation that is new or has been closed.
-fn open(cx: &mut Context, update: &ConversationUpdate, queue: QueueKey, priority: u8) {
-    // The wait counts from the message, so a delay on its way here does not change the order.
-    let at = stored_at(cx, update);
-    let mut item = cx.router.new_item(queue, priority, at);
-    item.requirements = queueing::requirements(cx, queue, &update.inbox);
+/// Returns true if the centre has begun the contact, which now waits for the customer.
+fn answers_outbound_contact(cx: &Context, key: ConversationKey) -> bool {
+    let row = &cx.conversations[key];
+    row.contact.is_outbound
+        && matches!(row.state, RoutingState::WaitingForCustomer { .. })
+        && inbox_route(cx, &row.inbox).is_some()
+}
 
-    let key = cx.conversations.insert(OpenConversation {
-        id: update.conversation,
-        inbox: update.inbox.as_str().into(),
-        channel: channel_of(&cx.router[queue]),
-        state: RoutingState::Queued { restricted_until: None },
-        since: at,
-        agent: None,
-        item,
-        is_return: false,
-        overdue_at: None,
-        closed_ms: 0,
-        last_message: update.number,
-        last_customer_message: update.number,
-        unanswered_since: Some(at),
-        has_customer_left: false,
-        transferred_by: None,
-        contact: Contact { started_at: at, first_message: update.number, ..Contact::default() },
-        timer: None,
-    });
-    queueing::begin_queue_visit(cx, key);
-    contact_history::count_customer_message(cx, key);
+/// Makes the customer's answer a contact of its own, so that its wait counts for the service level.
+fn continue_as_inbound(cx: &mut Context, key: ConversationKey, mut update: ConversationUpdate) {
+    let row = &cx.conversations[key];
+    let id = row.id;
+    let follow_up_at = row.follow_up_at;
+    update.queue = cx.router[row.item.queue].name().to_string();
+    update.started_ms = 0;
+    transitions::finish(cx, key, Cause::automatic("customer-replied"));
 
-    let restriction = Restriction::previous_agent(cx, key, &update.agent);
-    queueing::restrict(cx, key, restriction);
-    let cause = Cause::automatic(if update.number > 1 { "reopened" } else { "new" });
-    transitions::write_event(cx, key, ConversationState::Unspecified, cause, None);
+    apply_to_closed_conversation(cx, update);
+    if let Some(key) = cx.conversations.find(id) {
+        cx.conversations.update(key, |row| row.follow_up_at = follow_up_at);
+    }
 }
 
 fn customer_wrote(cx: &mut Context, key: ConversationKey, update: &ConversationUpdate) {
     let at = stored_at(cx, update);
+    let has_turns = has_turns(cx);
     let was_answered = cx.conversations[key].unanswered_since.is_none();
     cx.conversations.update(key, |row| {
         row.last_customer_message = update.number;
         row.unanswered_since.get_or_insert(at);
+        row.asked_at = row.unanswered_since.filter(|_| has_turns);
         row.has_customer_left = false;
     });
+    call_agent(cx, key, was_answered, Cause::automatic("customer-replied"));
+    contact_history::count_customer_message(cx, key);
+}
 
-    let cause = Cause::automatic("customer-replied");
+/// Nobody may close the conversation without having seen the note about the failure.
+fn reply_failed(cx: &mut Context, key: ConversationKey, update: &ConversationUpdate) {
+    contact_history::count_failed_reply(cx, key);
+    cx.conversations.update(key, |row| row.last_customer_message = update.number);
+    let was_answered = transitions::owe_message(cx, key);
+    call_agent(cx, key, was_answered, Cause::automatic("reply-failed"));
+}
+
+/// Brings a conversation in which the centre owes a message before an agent.
+fn call_agent(cx: &mut Context, key: ConversationKey, was_answered: bool, cause: Cause<'_>) {
     match cx.conversations[key].state {
         RoutingState::Active { agent, .. } if was_answered => {
             let idle_at = transitions::idle_deadline(cx, &cx.conversations[key]);
@@ -172,17 +189,12 @@ fn customer_wrote(cx: &mut Context, key: ConversationKey, update: &ConversationU
         RoutingState::Queued { .. }
         | RoutingState::Offered { .. }
         | RoutingState::Active { .. } => {}
-        RoutingState::WaitingForCustomer { .. } => {
-            let previous = cx.conversations[key].shown_agent();
-            let restriction = Restriction::previous_agent(cx, key, previous);
-            queueing::return_to_queue(cx, key, Ending::Completed, restriction, cause);
-        }
+        RoutingState::WaitingForCustomer { .. } => queueing::return_to_its_agent(cx, key, cause),
         RoutingState::WrapUp { agent, .. } => {
             cx.conversations.contact_mut(key).ended_by = None;
             transitions::activate(cx, key, agent, cause);
         }
     }
-    contact_history::count_customer_message(cx, key);
 }
 
 fn replied(cx: &mut Context, key: ConversationKey, update: &ConversationUpdate) {
@@ -198,8 +210,8 @@ fn replied(cx: &mut Context, key: ConversationKey, update: &ConversationUpdate) 
             transitions::change_deadline(cx, key, RoutingState::Active { agent, idle_at });
         }
         RoutingState::WaitingForCustomer { .. } => {
-            let until = cx.now + cx.router[row.item.queue].policy.auto_close_ms();
-            transitions::change_deadline(cx, key, RoutingState::WaitingForCustomer { until });
+            let state = transitions::waiting_state(cx, row);
+            transitions::change_deadline(cx, key, state);
         }
         RoutingState::Queued { .. }
         | RoutingState::Offered { .. }

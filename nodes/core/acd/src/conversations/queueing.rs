@@ -1,20 +1,21 @@
 //! Puts conversations into queues, and follows their offers.
 
-use core_types::v1::{ConversationState, DecisionRecord};
+use core_types::v1::{Channel, ConversationState, DecisionRecord};
 use router::{
     AgentPreference, AgentState, Assignment, MissedOffer, MissedOfferReason, PreferredAgent,
     RequirementsId, merge_requirements,
 };
 
 use super::contact_history::{self, Ending};
+use super::has_turns;
 use super::transitions::{self, Cause};
 use crate::config_document;
 use crate::context::Context;
 use crate::conversation_store::{RoutingState, keys_of};
 use crate::figures;
-use crate::router_state::{resolve_skills, routing_channel};
+use crate::router_state::{channel_of, resolve_skills, routing_channel};
 use crate::slab_table::{AgentKey, ConversationKey, QueueKey};
-use crate::tenant_limits::TRANSFER_EXCLUSION_MS;
+use crate::tenant_limits::{CHOSEN_CONVERSATIONS_MAX, TRANSFER_EXCLUSION_MS};
 
 /// Limits who may take a queued conversation for a while.
 #[derive(Clone, Copy)]
@@ -36,7 +37,17 @@ impl Restriction {
 
 /// Returns true if an agent is logged in and serves the conversation's channel.
 pub(super) fn can_serve(cx: &Context, agent: AgentKey, key: ConversationKey) -> bool {
-    let channel = routing_channel(cx.conversations[key].channel).index();
+    serves_channel(cx, agent, cx.conversations[key].channel)
+}
+
+/// Returns true if an agent may choose a further conversation of a queue, beyond their capacity.
+pub(super) fn can_take(cx: &Context, agent: AgentKey, queue: QueueKey) -> bool {
+    serves_channel(cx, agent, channel_of(&cx.router[queue]))
+        && cx.router[agent].conversations().len() < CHOSEN_CONVERSATIONS_MAX
+}
+
+fn serves_channel(cx: &Context, agent: AgentKey, channel: Channel) -> bool {
+    let channel = routing_channel(channel).index();
     let agent = &cx.router[agent];
     !agent.is_logged_out()
         && agent.config().reachable[channel]
@@ -50,6 +61,12 @@ pub(super) fn requirements(cx: &mut Context, queue: QueueKey, inbox: &str) -> Re
     let required =
         merge_requirements(&cx.router[queue].policy.skills, &of_inbox.unwrap_or_default());
     cx.router.requirements_id(&required)
+}
+
+/// Queues a conversation that has waited for the customer, and reserves it for the agent who had it.
+pub(super) fn return_to_its_agent(cx: &mut Context, key: ConversationKey, cause: Cause<'_>) {
+    let restriction = Restriction::previous_agent(cx, key, cx.conversations[key].shown_agent());
+    return_to_queue(cx, key, Ending::Completed, restriction, cause);
 }
 
 /// Returns a conversation to its queue after an agent has had it.
@@ -89,9 +106,11 @@ pub(super) fn transfer_to_queue(
 }
 
 /// Gives a conversation a position in a queue. `credit_ms` counts as time that it has waited, so that
-/// the customer does not wait twice behind the same backlog.
+/// the customer does not wait twice behind the same backlog. So does the age of an open question.
 fn take_new_position(cx: &mut Context, key: ConversationKey, queue: QueueKey, credit_ms: u64) {
     let row = &cx.conversations[key];
+    let owed_since = row.unanswered_since.filter(|_| has_turns(cx));
+    let credit_ms = credit_ms.max(owed_since.map_or(0, |at| cx.now.saturating_sub(at)));
     let inbox = row.inbox.clone();
     let mut item = cx.router.new_item(queue, row.item.sort_key.priority, cx.now);
     cx.router.boost(&mut item, credit_ms);

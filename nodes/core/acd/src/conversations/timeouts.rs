@@ -4,6 +4,7 @@ use core_types::v1::ConversationState;
 use router::{MissedOffer, MissedOfferReason};
 
 use super::contact_history::Ending;
+use super::has_turns;
 use super::queueing::{self, Restriction};
 use super::transitions::{self, Cause};
 use crate::context::Context;
@@ -36,6 +37,12 @@ pub(crate) fn expire_conversation(cx: &mut Context, key: ConversationKey) {
         }
         RoutingState::Active { .. } => {
             transitions::wait_for_customer(cx, key, Cause::automatic("customer-idle"));
+        }
+        RoutingState::WaitingForCustomer { .. }
+            if has_turns(cx) && cx.conversations[key].is_owed() =>
+        {
+            transitions::begin_follow_up(cx, key);
+            queueing::return_to_its_agent(cx, key, Cause::automatic("follow-up"));
         }
         RoutingState::WaitingForCustomer { .. } => {
             transitions::finish(cx, key, Cause::automatic("auto-closed"));

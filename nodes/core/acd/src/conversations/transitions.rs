@@ -4,6 +4,7 @@ use core_types::v1::{ConversationEventRecord, ConversationState, DecisionRecord}
 use router::{ConversationStage, ItemKey, ItemState};
 
 use super::contact_history::{self, Ending};
+use super::has_turns;
 use crate::context::Context;
 use crate::conversation_store::{OpenConversation, RoutingState};
 use crate::slab_table::{AgentKey, ConversationKey};
@@ -30,6 +31,10 @@ impl Cause<'static> {
 pub(super) fn activate(cx: &mut Context, key: ConversationKey, agent: AgentKey, cause: Cause<'_>) {
     contact_history::end_period(cx, key, Ending::TakenBy(agent));
     contact_history::count_handling(cx, key, agent);
+    let now = cx.now;
+    if cx.conversations[key].follow_up_at.is_some_and(|at| at <= now) {
+        begin_follow_up(cx, key);
+    }
 
     let idle_at = idle_deadline(cx, &cx.conversations[key]);
     change_state(cx, key, RoutingState::Active { agent, idle_at }, cause);
@@ -40,16 +45,42 @@ pub(super) fn idle_deadline(cx: &Context, row: &OpenConversation) -> Option<Time
     let policy = &cx.router[row.item.queue].policy;
     let idle_ms = match row.unanswered_since {
         Some(_) => policy.agent_idle_ms()?,
+        // A conversation that closes by itself has no wrap-up, so the disposition is due now.
+        None if has_turns(cx) && lacks_disposition(cx, row) => {
+            policy.customer_idle_ms() + policy.wrap_up_ms_max()
+        }
         None => policy.customer_idle_ms(),
     };
     Some(cx.now + idle_ms)
 }
 
+/// Makes it the centre's turn, as from the customer's last question. Returns false if it already was.
+pub(super) fn owe_message(cx: &mut Context, key: ConversationKey) -> bool {
+    let was_answered = cx.conversations[key].unanswered_since.is_none();
+    cx.conversations.update(key, |row| {
+        row.unanswered_since.get_or_insert(row.asked_at.unwrap_or(row.contact.started_at));
+    });
+    was_answered
+}
+
+/// Turns a follow-up that is due into a message that the centre owes.
+pub(super) fn begin_follow_up(cx: &mut Context, key: ConversationKey) {
+    cx.conversations.update(key, |row| row.follow_up_at = None);
+    owe_message(cx, key);
+}
+
+/// Returns the state of a conversation that begins to wait for the customer now.
+pub(super) fn waiting_state(cx: &Context, row: &OpenConversation) -> RoutingState {
+    let auto_close_at = cx.now + cx.router[row.item.queue].policy.auto_close_ms();
+    let until = row.follow_up_at.map_or(auto_close_at, |at| at.max(cx.now));
+    RoutingState::WaitingForCustomer { until }
+}
+
 /// Frees the agent of an active conversation until the customer writes again.
 pub(super) fn wait_for_customer(cx: &mut Context, key: ConversationKey, cause: Cause<'_>) {
     contact_history::end_period(cx, key, Ending::Completed);
-    let until = cx.now + cx.router[cx.conversations[key].item.queue].policy.auto_close_ms();
-    change_state(cx, key, RoutingState::WaitingForCustomer { until }, cause);
+    let state = waiting_state(cx, &cx.conversations[key]);
+    change_state(cx, key, state, cause);
 }
 
 /// Closes a conversation. If an agent handles it, their wrap-up follows.

@@ -3,10 +3,12 @@
 use core_types::v1::control_conversation::Action;
 use core_types::v1::{
     ControlConversation, DispositionRecord, SetConversationDisposition, TransferConversation,
+    WaitForCustomer,
 };
 use router::{AgentPreference, MissedOfferReason};
 
 use super::contact_history::{self, Ending};
+use super::has_turns;
 use super::queueing::{self, Restriction};
 use super::transitions::{self, Cause};
 use crate::commands::{
@@ -16,7 +18,7 @@ use crate::context::Context;
 use crate::conversation_store::{OpenConversation, RoutingState};
 use crate::router_state::channel_of;
 use crate::slab_table::{AgentKey, ConversationKey};
-use crate::tenant_limits::AFTER_DISPOSITION_MS;
+use crate::tenant_limits::{AFTER_DISPOSITION_MS, CHOSEN_CONVERSATIONS_MAX, FOLLOW_UP_MS_MAX};
 use crate::{agents, statistics, waiting_calls};
 
 type Outcome = Result<(), CommandRejection>;
@@ -50,7 +52,7 @@ pub(crate) fn control_conversation(cx: &mut Context, request: ControlConversatio
 
     let agent = (!name.is_empty()).then(|| cx.active_agent_key(&name)).transpose()?;
     let is_own = cx.conversations[key].shown_agent() == name;
-    if agent.is_some() && !is_own && !matches!(action, Action::TakeOver(_)) {
+    if agent.is_some() && !is_own && !matches!(action, Action::TakeOver(_) | Action::Pick(_)) {
         return wrong_state(
             "the agent does not have this conversation; its offer may have timed out, or it may have been transferred",
         );
@@ -62,10 +64,11 @@ pub(crate) fn control_conversation(cx: &mut Context, request: ControlConversatio
         Action::Decline(_) => decline(cx, key, actor),
         Action::Transfer(target) => transfer(cx, key, actor, &target),
         Action::Close(request) => close(cx, key, actor, request.last_message),
-        Action::WaitForCustomer(request) => wait_for_customer(cx, key, actor, request.last_message),
+        Action::WaitForCustomer(request) => wait_for_customer(cx, key, actor, request),
         Action::SetDisposition(request) => set_disposition(cx, key, actor, request),
         Action::EndWrapUp(_) => end_wrap_up(cx, key, actor),
         Action::TakeOver(_) => take_over(cx, key, actor),
+        Action::Pick(_) => pick(cx, key, actor),
         Action::ChangePriority(request) => change_priority(cx, key, request.priority),
     };
     outcome.map(|()| CommandAccepted)
@@ -138,6 +141,7 @@ fn transfer_to_queue(
     let previous = cx.agent_key(row.shown_agent()).ok().filter(|_| !row.state.is_in_queue());
     let (excluded, _) = waiting_calls::transfer_exclusion(cx, queue, previous);
     let restriction = excluded.map_or(Restriction::None, Restriction::Exclude);
+    leave_unanswered(cx, key);
     queueing::transfer_to_queue(cx, key, queue, restriction, cause);
     Ok(())
 }
@@ -160,6 +164,7 @@ fn transfer_to_agent(
     }
 
     let restriction = Restriction::Prefer(agent, AgentPreference::Direct);
+    leave_unanswered(cx, key);
     if state.is_in_queue() {
         contact_history::end_offer(cx, key, "cancelled");
         queueing::requeue(cx, key, restriction, cause);
@@ -167,6 +172,13 @@ fn transfer_to_agent(
         queueing::return_to_queue(cx, key, Ending::Transferred, restriction, cause);
     }
     Ok(())
+}
+
+/// A reply that announces a transfer is no answer, so the next agent owes one.
+fn leave_unanswered(cx: &mut Context, key: ConversationKey) {
+    if has_turns(cx) {
+        transitions::owe_message(cx, key);
+    }
 }
 
 fn close(cx: &mut Context, key: ConversationKey, actor: Actor<'_>, last_seen: u32) -> Outcome {
@@ -191,12 +203,23 @@ fn wait_for_customer(
     cx: &mut Context,
     key: ConversationKey,
     actor: Actor<'_>,
-    last_seen: u32,
+    WaitForCustomer { last_message, follow_up_ms }: WaitForCustomer,
 ) -> Outcome {
+    let follow_up_at = Some(follow_up_ms).filter(|at| *at > 0 && has_turns(cx));
+    if follow_up_at.is_some_and(|at| at <= cx.now || at > cx.now + FOLLOW_UP_MS_MAX) {
+        return invalid("the follow-up must be in the future, and within a year");
+    }
+
     let row = &cx.conversations[key];
     match row.state {
-        RoutingState::Active { .. } => check_seen(row, last_seen)?,
-        RoutingState::WaitingForCustomer { .. } => return Ok(()),
+        RoutingState::Active { .. } => check_seen(row, last_message)?,
+        RoutingState::WaitingForCustomer { .. } => {
+            if let Some(until) = follow_up_at {
+                cx.conversations.update(key, |row| row.follow_up_at = follow_up_at);
+                transitions::change_deadline(cx, key, RoutingState::WaitingForCustomer { until });
+            }
+            return Ok(());
+        }
         RoutingState::Queued { .. }
         | RoutingState::Offered { .. }
         | RoutingState::WrapUp { .. } => {
@@ -205,6 +228,11 @@ fn wait_for_customer(
             );
         }
     }
+
+    let now = cx.now;
+    cx.conversations.update(key, |row| {
+        row.follow_up_at = follow_up_at.or(row.follow_up_at.filter(|at| *at > now));
+    });
     transitions::wait_for_customer(cx, key, actor.cause("requested"));
     Ok(())
 }
@@ -241,15 +269,25 @@ fn set_disposition(
         contact_history::add_bounded(dispositions, record);
     }
 
-    // A wrap-up that was prolonged for the disposition now ends at its usual time.
+    // A state that was prolonged for the disposition now ends at its usual time.
     let row = &cx.conversations[key];
-    if let RoutingState::WrapUp { until, .. } = row.state
-        && was_missing
-        && !transitions::lacks_disposition(cx, row)
-    {
-        let usual_end = row.since + transitions::usual_wrap_up_ms(cx, row, agent);
-        let until = until.min(usual_end.max(cx.now + AFTER_DISPOSITION_MS));
-        transitions::change_deadline(cx, key, RoutingState::WrapUp { agent, until });
+    if !was_missing || transitions::lacks_disposition(cx, row) {
+        return Ok(());
+    }
+    match row.state {
+        RoutingState::WrapUp { until, .. } => {
+            let usual_end = row.since + transitions::usual_wrap_up_ms(cx, row, agent);
+            let until = until.min(usual_end.max(cx.now + AFTER_DISPOSITION_MS));
+            transitions::change_deadline(cx, key, RoutingState::WrapUp { agent, until });
+        }
+        RoutingState::Active { idle_at, .. } if has_turns(cx) && row.unanswered_since.is_none() => {
+            let idle_at = idle_at.min(transitions::idle_deadline(cx, row));
+            transitions::change_deadline(cx, key, RoutingState::Active { agent, idle_at });
+        }
+        RoutingState::Queued { .. }
+        | RoutingState::Offered { .. }
+        | RoutingState::Active { .. }
+        | RoutingState::WaitingForCustomer { .. } => {}
     }
     Ok(())
 }
@@ -283,6 +321,41 @@ fn take_over(cx: &mut Context, key: ConversationKey, actor: Actor<'_>) -> Outcom
         Some(_) | None => {}
     }
     transitions::activate(cx, key, supervisor, actor.cause("taken-over"));
+    Ok(())
+}
+
+fn pick(cx: &mut Context, key: ConversationKey, actor: Actor<'_>) -> Outcome {
+    let agent = actor.required_agent()?;
+    let row = &cx.conversations[key];
+    let queue = row.item.queue;
+    match row.state {
+        RoutingState::Queued { .. } => {}
+        RoutingState::Offered { agent: own, .. } | RoutingState::Active { agent: own, .. }
+            if own == agent =>
+        {
+            return accept(cx, key, actor);
+        }
+        RoutingState::Offered { .. }
+        | RoutingState::Active { .. }
+        | RoutingState::WaitingForCustomer { .. }
+        | RoutingState::WrapUp { .. } => {
+            return wrong_state("the conversation is no longer queued; a colleague may have it");
+        }
+    }
+
+    check_logged_in(cx, agent)?;
+    if !has_turns(cx) || cx.router[queue].policy.document.disable_picking {
+        return wrong_state("the queue does not let agents pick its conversations");
+    }
+    if cx.router[agent].membership(queue).is_none() {
+        return wrong_state("the agent does not serve the conversation's queue");
+    }
+    if !queueing::can_take(cx, agent, queue) {
+        return wrong_state(&format!(
+            "the agent has {CHOSEN_CONVERSATIONS_MAX} conversations, or no connected browser"
+        ));
+    }
+    transitions::activate(cx, key, agent, actor.cause("picked"));
     Ok(())
 }
 

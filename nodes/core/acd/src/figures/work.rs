@@ -99,7 +99,8 @@ pub(crate) fn count_conversation_work(
         let known = pieces.iter().position(|it| it.agent == part.agent && it.queue == part.queue);
         let index = known.unwrap_or_else(|| {
             let CallPart { agent, team, queue, until_ms, .. } = part.clone();
-            let kind = WorkKind::Customer.into();
+            let kind = if contact.is_outbound { WorkKind::Outbound } else { WorkKind::Customer };
+            let kind = kind.into();
             pieces.push(Work { kind, agent, team, queue, until_ms, ..Work::default() });
             pieces.len() - 1
         });

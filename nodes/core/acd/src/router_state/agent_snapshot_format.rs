@@ -47,6 +47,7 @@ message! {
         disposition_revision: uint32 = 470, // Since cluster version 15.
         conversation_counts: repeated message<SavedChannelCounts> = 710, // Since cluster version 15.
         last_work: optional message<Work> = 960, // Since cluster version 16.
+        text_client: uint32 = 980, // Since cluster version 16.
         // Only snapshots of cluster version 1 contain the following fields.
         contact: string = 3,
         queues: repeated uint32 = 4,
@@ -103,6 +104,7 @@ pub(crate) fn save_agent(slot: u32, agent: &Agent) -> SavedAgent {
         timer: agent.timer,
         last_call: agent.last_call,
         logout_at: agent.logout_at,
+        text_client: agent.text_client as u32,
         recent_calls: agent.recent_calls.save(),
         disposition_revision: agent.disposition_revision,
         awaited_disposition: agent.awaited_disposition.save(),
@@ -147,6 +149,12 @@ pub(crate) fn restore_agent(saved: SavedAgent) -> Result<(u32, Agent)> {
     let voice = VoiceAgent {
         contacts: SnapshotValue::restore(saved.contacts)?,
         logout_at: saved.logout_at,
+        text_client: match saved.text_client {
+            0 => super::TextClient::Unknown,
+            1 => super::TextClient::Connected,
+            2 => super::TextClient::Disconnected,
+            _ => return Err(Corrupt("invalid state of an agent's text client")),
+        },
         last_call: saved.last_call,
         recent_calls: SnapshotValue::restore(saved.recent_calls)?,
         disposition_revision: saved.disposition_revision,

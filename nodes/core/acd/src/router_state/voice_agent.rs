@@ -23,6 +23,7 @@ pub(crate) struct VoiceAgent {
     /// The time of the automatic logout of an agent whose browser has disconnected and who has no
     /// other phone.
     pub(crate) logout_at: Option<Timestamp>,
+    pub(crate) text_client: TextClient,
     /// The ID of the last customer call, or 0 if there was none.
     pub(crate) last_call: CallId,
     /// The agent's most recent customer and outbound calls, oldest first.
@@ -45,6 +46,16 @@ pub(crate) struct VoiceAgent {
     /// The time at which the router must be woken for this agent.
     pub(crate) timer: Option<Timestamp>,
     pub(crate) contacts_timer: Option<Timestamp>,
+}
+
+/// Whether an agent has a client that shows conversations.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum TextClient {
+    /// No client has reported. The agent may work through the API, so they get offers.
+    #[default]
+    Unknown = 0,
+    Connected = 1,
+    Disconnected = 2,
 }
 
 /// An agent's configured settings apart from routing. The default is for an agent who is no longer

@@ -74,7 +74,10 @@ impl Tenant {
 
             // Agents.
             Kind::RegisterContact(request) => agents::register_contact(cx, request),
-            Kind::LogInAgent(request) => agents::log_in_agent(cx, &request.agent),
+            Kind::LogInAgent(request) => {
+                conversations::forget_text_client(cx, &request.agent);
+                agents::log_in_agent(cx, &request.agent)
+            }
             Kind::LogOutAgent(request) => agents::log_out_agent(cx, &request.agent),
             Kind::MakeAgentReady(request) => agents::make_agent_ready(cx, &request.agent),
             Kind::MakeAgentNotReady(request) => {
@@ -109,6 +112,7 @@ impl Tenant {
 
             // Conversations.
             Kind::ApplyConversationUpdates(batch) => conversations::apply_updates(cx, batch),
+            Kind::UpdateTextPresence(update) => conversations::update_presence(cx, &update),
             Kind::ControlConversation(request) => conversations::control_conversation(cx, request),
 
             // Alerts.

@@ -1,25 +1,81 @@
-//! Read-only queries about open conversations and inboxes. None of them visits all conversations.
+//! Read-only queries about open conversations and inboxes. None of them visits the waiting e-mails.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
+use cluster_version::Feature;
 use core_types::v1::{
-    ConversationState, InboxStatus, LiveConversation, LiveConversationList, LiveConversationQuery,
+    Channel, ConversationState, InboxStatus, InboxType, LiveConversation, LiveConversationList,
+    LiveConversationQuery,
 };
+use router::AgentState;
 
 use super::TenantView;
 use crate::context::Context;
 use crate::conversation_store::{ConversationList, OPEN_STATES, OpenConversation, RoutingState};
-use crate::router_state::{Agent, channel_of, is_text_queue};
+use crate::router_state::{Agent, TextClient, channel_of, is_text_queue};
 use crate::slab_table::{ConversationKey, QueueKey};
 use crate::tenant_limits::{CONVERSATION_OFFSET_MAX, CONVERSATION_PAGE_MAX};
 use crate::tenant_state_machine::Tenant;
-use crate::{Name, Timestamp, conversations};
+use crate::{Name, Timestamp, config_document, conversations};
+
+/// The default of `ChatSettings.abandon_seconds`.
+const ABANDON_SECONDS_DEFAULT: u32 = 180;
 
 /// The next entry of a sorted list, and the index of that list. The earliest entry is the greatest.
 type ListHead = Reverse<((Timestamp, ConversationKey), usize)>;
 
+/// The browsers that a shard takes to be connected.
+#[derive(Debug, Default)]
+pub struct TextPresence {
+    /// The agents who have a client that shows conversations.
+    pub agents: Vec<Name>,
+    /// The visitors of the open web chats.
+    pub visitors: Vec<VisitorPresence>,
+}
+
+/// What a shard knows about the visitor of a web chat.
+#[derive(Clone, Copy, Debug)]
+pub struct VisitorPresence {
+    /// The chat.
+    pub conversation: u64,
+    /// True if their browser is not connected.
+    pub is_away: bool,
+    /// The absence after which they have abandoned the chat, unless an agent has accepted it.
+    pub abandon_ms: Option<u64>,
+}
+
 impl Tenant {
+    /// Returns whose browsers are connected, or `None` if the cluster version does not track that.
+    pub fn text_presence(&self) -> Option<TextPresence> {
+        let cx = &self.cx;
+        if !Feature::TextPresence.is_enabled(cx.cluster_version) {
+            return None;
+        }
+        let agents = cx.router.agents().iter().map(|(_, agent)| agent);
+        let agents =
+            agents.filter(|it| it.text_client == TextClient::Connected && !it.is_retired());
+
+        let chats = cx.conversations.lists().filter(|(queue, state, _)| {
+            channel_of(&cx.router[*queue]) == Channel::Chat && *state != ConversationState::WrapUp
+        });
+        let rows = chats.flat_map(|(.., list)| list).map(|(_, key)| &cx.conversations[*key]);
+        let visitors = rows.filter_map(|row| {
+            let inbox = config_document::inbox(cx.document("Inbox", &row.inbox)?)?;
+            let seconds = inbox.chat.as_ref().map(|chat| chat.abandon_seconds).filter(|it| *it > 0);
+            let abandon_ms = u64::from(seconds.unwrap_or(ABANDON_SECONDS_DEFAULT)) * 1_000;
+            (inbox.r#type() == InboxType::Chat).then(|| VisitorPresence {
+                conversation: row.id,
+                is_away: row.is_customer_away,
+                abandon_ms: row.can_be_abandoned().then_some(abandon_ms),
+            })
+        });
+        Some(TextPresence {
+            agents: agents.map(|agent| agent.name().clone()).collect(),
+            visitors: visitors.collect(),
+        })
+    }
+
     /// Returns the position in the message journal at which the next updates must begin.
     pub fn conversation_position(&self) -> u64 {
         self.cx.conversations.position
@@ -128,6 +184,21 @@ fn live_conversation(cx: &Context, row: &OpenConversation) -> LiveConversation {
     let awaits_agent =
         matches!(row.state, RoutingState::Active { .. }) && row.unanswered_since.is_some();
     let disposition = row.disposition();
+    let (returns_at, agent_on_call) = match row.state {
+        RoutingState::WaitingForCustomer { until } if row.is_owed() => (
+            Some(until).filter(|_| Feature::ConversationTurns.is_enabled(cx.cluster_version)),
+            false,
+        ),
+        RoutingState::Active { agent, .. } if row.channel == Channel::Chat => (
+            None,
+            matches!(
+                cx.router[agent].state(),
+                AgentState::Handling | AgentState::Held | AgentState::Consulting
+            ),
+        ),
+        _ => (None, false),
+    };
+
     LiveConversation {
         id: row.id,
         inbox: row.inbox.to_string(),
@@ -151,6 +222,9 @@ fn live_conversation(cx: &Context, row: &OpenConversation) -> LiveConversation {
         customer_left: row.has_customer_left,
         position: 0,
         queue_open: queue.open,
+        follow_up_ms: row.follow_up_at.or(returns_at).unwrap_or_default(),
+        customer_away: row.is_customer_away,
+        agent_on_call,
     }
 }
 

@@ -213,7 +213,8 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
 }
 
 fn serves_text(agent: &Agent) -> bool {
-    router::Channel::all().any(|it| it.is_text() && agent.config().reachable[it.index()])
+    agent.text_client != crate::router_state::TextClient::Unknown
+        || router::Channel::all().any(|it| it.is_text() && agent.config().reachable[it.index()])
 }
 
 fn active_browser_phone<'a>(cx: &Context<Parts>, agent: &'a Agent) -> &'a str {

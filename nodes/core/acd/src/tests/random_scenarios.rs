@@ -599,7 +599,12 @@ fn timelines_match_the_statistics_under_random_commands() {
         let run = catch_unwind(AssertUnwindSafe(|| {
             for step in 0..STEPS as u64 {
                 if step == seed % 3 * 100 {
+                    let version = scenario.tenant.cx.cluster_version;
                     scenario.tenant.set_cluster_version(LATEST_VERSION).expect("it is the latest");
+                    // Outside a command, the records of the interval that the upgrade ends are lost.
+                    if cluster_version::Feature::CallTimelines.is_enabled(version) {
+                        scenario.timelines.resume(&scenario.tenant);
+                    }
                 }
                 if step % 400 == 399 {
                     let saved = scenario.tenant.save();

@@ -87,7 +87,10 @@ fn check_legs(tenant: &Tenant) {
             if order_of(leg.number()).is_none_or(|order| order.paused) {
                 continue;
             }
-            let key = leg.party.as_ref().and_then(|name| key_of("Agent", name));
+            // A random emergency number can look like an agent's name.
+            let is_emergency = call.variables().any(|it| it.name == "emergency-call");
+            let party = leg.party.as_ref().filter(|name| !is_emergency || **name != call.number);
+            let key = party.and_then(|name| key_of("Agent", name));
             let agent = key.and_then(|key| config_document::agent(tenant.cx.documents.get(&key)?));
             assert!(agent.is_none_or(|it| it.recording != "never"), "{agent:?} is recorded");
         }

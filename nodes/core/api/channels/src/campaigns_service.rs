@@ -7,10 +7,14 @@
 mod campaign_request;
 
 use api_types::worker_tasks::campaigns;
+use cluster_version::Feature;
 use node::{monotonic_clock::now_us, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
 use node_api::{
-    access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
-    grpc_errors::not_found_status, request_times::RequestTimes,
+    access_control::TenantAccessLevel,
+    cluster_querier::ClusterQuerier,
+    feature_gates::{VersionedFeature, require_feature},
+    grpc_errors::not_found_status,
+    request_times::RequestTimes,
 };
 use proto::v1::{
     AddDoNotCallRequest, CampaignAttemptList, CampaignCallback, CampaignComplianceReport,
@@ -208,6 +212,10 @@ impl campaigns_server::Campaigns for CampaignsService {
         request: Request<AddDoNotCallRequest>,
     ) -> RpcResult<ListImportResult> {
         let (context, request) = CampaignRequest::open(self, request).await?;
+        if request.entries.iter().any(|entry| entry.marketing_only) {
+            let feature = VersionedFeature("`marketing_only`", Feature::ContactPurposes);
+            require_feature(context.config.cluster_version, feature)?;
+        }
         // A revocation without numbers would end the attempts of all contacts.
         let revocation = |numbers: Vec<String>| {
             (!numbers.is_empty()).then_some(RevokePermits { campaign: String::new(), numbers })

@@ -41,8 +41,8 @@ pub(crate) struct ChatService {
     hubs: ConversationHubs,
     querier: ClusterQuerier,
     secrets: OutboundHttpContextBuilder,
-    /// Whether each inbox's queue was open, by tenant number and inbox.
-    open_inboxes: Mutex<HashMap<(u32, String), (Instant, bool)>>,
+    /// The recent status of each inbox, by tenant number and inbox.
+    statuses: Mutex<HashMap<(u32, String), (Instant, InboxStatus)>>,
 }
 
 #[async_macros::grpc_service]
@@ -60,6 +60,10 @@ impl chat_server::Chat for ChatService {
             survey: settings.survey,
             attachments: !settings.disable_attachments,
             identity_required: settings.identity_required,
+            ask_name: settings.ask_name,
+            ask_email: settings.ask_email,
+            questions: settings.questions,
+            offers_email: !settings.after_hours_inbox.is_empty(),
         }))
     }
 
@@ -74,10 +78,12 @@ impl chat_server::Chat for ChatService {
             "" => inbox.anonymous_visitor(&visitor.token, now_us() / 1_000)?,
             identity => Box::pin(self.signed_visitor(&inbox, identity)).await?,
         };
+        let status = Box::pin(self.recent_status(&inbox)).await?;
         Ok(Response::new(ChatSession {
             token: inbox.sign(&claims),
             conversation: claims.conversation,
-            after_hours: !Box::pin(self.is_open(&inbox)).await?,
+            after_hours: !status.open,
+            unstaffed: status.agents_logged_in == 0,
             name: claims.name,
             email: claims.email,
         }))
@@ -89,12 +95,18 @@ impl chat_server::Chat for ChatService {
     ) -> Result<Response<ChatReceipt>, Status> {
         let request = request.into_inner();
         let (inbox, claims) = self.visitor(request.visitor.as_ref())?;
-        let message = visitor_messages::first_message(&claims, &request)?;
+        let message = visitor_messages::first_message(&inbox.settings, &claims, &request)?;
         let customer = visitor_messages::customer(&claims, &request.name, &request.email)?;
         let status = Box::pin(self.status(&inbox, &inbox.name)).await?;
 
         let mailbox = &inbox.settings.after_hours_inbox;
-        if !status.open && !mailbox.is_empty() && !request.email.is_empty() {
+        let can_be_mailed = !mailbox.is_empty() && !request.email.is_empty();
+        if request.by_email && !can_be_mailed {
+            let why =
+                "an answer by e-mail needs `email`, and an inbox with `chat.after_hours_inbox`";
+            return Err(Status::invalid_argument(why));
+        }
+        if can_be_mailed && (request.by_email || !status.open) {
             require_room(&Box::pin(self.status(&inbox, mailbox)).await?)?;
             let (customer, message) = visitor_messages::as_email(customer, message);
             let target = Target::New { inbox: mailbox, is_separate: true };
@@ -185,7 +197,7 @@ impl ChatService {
             hubs,
             querier: ClusterQuerier { shards: shards.clone() },
             secrets: OutboundHttpContextBuilder::new(config, shards.clone()),
-            open_inboxes: Mutex::default(),
+            statuses: Mutex::default(),
         }
     }
 
@@ -259,21 +271,24 @@ impl ChatService {
             message: Some(message),
             ..tenant.new_message(tenant.inbox(inbox).ok_or_else(not_loaded_status)?)
         };
+        // What a visitor types into the form is masked although it goes to an e-mail inbox.
+        let is_masked = tenant.inbox(&chat.name).is_some_and(|inbox| inbox.mask_card_data);
+        let new = NewMessage { masks_card_data: new.masks_card_data || is_masked, ..new };
         Box::pin(self.hubs.append(chat.tenant_number, new)).await.map_err(for_visitor)
     }
 
-    /// Returns whether the inbox's queue is within its business hours.
-    async fn is_open(&self, inbox: &ChatInbox) -> Result<bool, Status> {
+    /// Like [`Self::status`], but the answer may be [`STATUS_LIFETIME`] old.
+    async fn recent_status(&self, inbox: &ChatInbox) -> Result<InboxStatus, Status> {
         let key = (inbox.tenant_number, inbox.name.clone());
-        let cache = || self.open_inboxes.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = cache().get(&key).copied();
-        if let Some((_, is_open)) = known.filter(|(at, _)| at.elapsed() < STATUS_LIFETIME) {
-            return Ok(is_open);
+        let cache = || self.statuses.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = cache().get(&key).cloned();
+        if let Some((_, status)) = known.filter(|(at, _)| at.elapsed() < STATUS_LIFETIME) {
+            return Ok(status);
         }
-        let is_open = self.status(inbox, &inbox.name).await?.open;
+        let status = self.status(inbox, &inbox.name).await?;
         cache().retain(|_, (at, _)| at.elapsed() < STATUS_LIFETIME);
-        cache().insert(key, (Instant::now(), is_open));
-        Ok(is_open)
+        cache().insert(key, (Instant::now(), status.clone()));
+        Ok(status)
     }
 
     /// Asks the shard about an inbox of the chat's tenant.

@@ -6,30 +6,42 @@
 
 mod access;
 mod actions;
+mod backlog;
 mod customer_contacts;
+mod events;
 mod lists;
+mod outbound;
 mod sending;
 
 use std::{sync::Arc, time::Duration};
 
 use auth::AuthenticatedUser;
+use cluster_version::Feature;
 use node::{idempotent_attempt, rbac, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
 use node_api::{
-    access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
-    grpc_errors::not_found_status, read_audit::ReadAudit, tenant_scope::TenantScope,
+    access_control::TenantAccessLevel,
+    cluster_querier::ClusterQuerier,
+    feature_gates::{VersionedFeature, require_feature},
+    grpc_errors::not_found_status,
+    read_audit::ReadAudit,
+    tenant_scope::TenantScope,
 };
 use node_api_history::history_service::HistoryService;
 use node_tasks::conversation_hub::{ConversationHubs, ConversationTenant, set_live_state};
 use proto::v1::{
-    ActOnConversationRequest, Conversation, ConversationAttachment, ConversationChange,
-    GetConversationAttachmentRequest, GetConversationRequest, HubRequest, HubResponse,
+    ActOnConversationRequest, ActOnConversationsRequest, ActOnConversationsResponse, Conversation,
+    ConversationAttachment, ConversationChange, GetConversationAttachmentRequest,
+    GetConversationRequest, HubRequest, HubResponse, Inbox, KeepTextClientAliveRequest,
+    KeepTextClientAliveResponse, ListBlockedSendersRequest, ListBlockedSendersResponse,
     ListCustomerContactsRequest, ListCustomerContactsResponse, ListOpenConversationsRequest,
-    ListOpenConversationsResponse, ListSavedRepliesRequest, ListSavedRepliesResponse,
-    LiveConversation, LiveConversationList, LiveConversationQuery, MessageRange, MessageReceipt,
-    PostInboxMessageRequest, SearchConversationsRequest, SearchConversationsResponse,
-    SendConversationMessageRequest, SetTypingRequest, SetTypingResponse, WaitForMessagesRequest,
-    WaitForMessagesResponse, conversation_hub_server, conversations_server,
-    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
+    ListOpenConversationsResponse, ListOutboundInboxesRequest, ListOutboundInboxesResponse,
+    ListSavedRepliesRequest, ListSavedRepliesResponse, LiveConversation, LiveConversationList,
+    LiveConversationQuery, MessageRange, MessageReceipt, PostInboxMessageRequest,
+    RemoveMessageContentRequest, ReportMessageDeliveryRequest, SearchConversationsRequest,
+    SearchConversationsResponse, SendConversationMessageRequest, SetTypingRequest,
+    SetTypingResponse, StartConversationRequest, UnblockSenderRequest, UnblockSenderResponse,
+    WaitForMessagesRequest, WaitForMessagesResponse, conversation_hub_server, conversations_server,
+    document, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
@@ -68,6 +80,30 @@ impl conversations_server::Conversations for ConversationsService {
     ) -> Result<Response<MessageReceipt>, Status> {
         let client = self.client(&request).await?;
         Box::pin(self.post(client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn report_message_delivery(
+        &self,
+        request: Request<ReportMessageDeliveryRequest>,
+    ) -> Result<Response<MessageReceipt>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.report_delivery(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn start_conversation(
+        &self,
+        request: Request<StartConversationRequest>,
+    ) -> Result<Response<MessageReceipt>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.start(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn list_outbound_inboxes(
+        &self,
+        request: Request<ListOutboundInboxesRequest>,
+    ) -> Result<Response<ListOutboundInboxesResponse>, Status> {
+        let inboxes = self.client(&request).await?.outbound_inboxes();
+        Ok(Response::new(ListOutboundInboxesResponse { inboxes }))
     }
 
     async fn search_conversations(
@@ -164,6 +200,50 @@ impl conversations_server::Conversations for ConversationsService {
     ) -> Result<Response<Conversation>, Status> {
         let client = self.client(&request).await?;
         Box::pin(self.act(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn act_on_conversations(
+        &self,
+        request: Request<ActOnConversationsRequest>,
+    ) -> Result<Response<ActOnConversationsResponse>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.act_on_many(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn remove_message_content(
+        &self,
+        request: Request<RemoveMessageContentRequest>,
+    ) -> Result<Response<MessageReceipt>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.remove_content(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn list_blocked_senders(
+        &self,
+        request: Request<ListBlockedSendersRequest>,
+    ) -> Result<Response<ListBlockedSendersResponse>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.blocked_senders(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn unblock_sender(
+        &self,
+        request: Request<UnblockSenderRequest>,
+    ) -> Result<Response<UnblockSenderResponse>, Status> {
+        let client = self.client(&request).await?;
+        Box::pin(self.unblock(&client, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn keep_text_client_alive(
+        &self,
+        request: Request<KeepTextClientAliveRequest>,
+    ) -> Result<Response<KeepTextClientAliveResponse>, Status> {
+        let client = self.client(&request).await?;
+        let is_tracked = Feature::TextPresence.is_enabled(client.tenant.cluster_version);
+        if is_tracked && client.user.is_some() && client.inboxes().next().is_some() {
+            self.hubs.keep_client_alive(client.tenant.number, &client.name).await?;
+        }
+        Ok(Response::new(KeepTextClientAliveResponse {}))
     }
 
     async fn get_conversation_attachment(
@@ -276,6 +356,22 @@ impl ConversationsService {
 impl Client {
     fn scope(&self) -> TenantScope {
         TenantScope::for_tenant(self.tenant.name.as_ref())
+    }
+
+    /// Fails unless the cluster version has what the request asks for.
+    fn require_turns(&self, what: &'static str) -> Result<(), Status> {
+        let feature = VersionedFeature(what, Feature::ConversationTurns);
+        require_feature(self.tenant.cluster_version, feature)
+    }
+
+    /// Returns the tenant's inboxes, each with its title.
+    fn inboxes(&self) -> impl Iterator<Item = (&Inbox, &str)> {
+        let documents = self.tenant.documents.of_kind_named("Inbox");
+        let own = documents.filter(|document| document.tenant == self.tenant.name.wire_name());
+        own.filter_map(|document| match &document.kind {
+            Some(document::Kind::Inbox(inbox)) => Some((&**inbox, document.title.as_str())),
+            _ => None,
+        })
     }
 }
 

@@ -81,13 +81,20 @@ impl sms_server::Sms for SmsService {
         let sent_by = user_name(&request);
         let request = request.into_inner();
         let message = SmsMessage { sent_by, ..compose(&tenant, &request)? };
+        let purpose = match request.purpose {
+            0 => tenant.template(&request.template).map_or(0, |template| template.purpose),
+            purpose => {
+                let feature = VersionedFeature("`purpose`", Feature::ContactPurposes);
+                require_feature(tenant.cluster_version, feature).map(|()| purpose)?
+            }
+        };
         if request.dry_run {
             return Ok(Response::new(message));
         }
         // The outbox and the journal recognise a repeated message by its ID.
         let id = idempotent_attempt::stable_id().map_or_else(random_id, Ok)?;
         let message = Some(SmsMessage { id, ..message });
-        let enqueue = SmsEnqueue { message, idempotency_key: request.idempotency_key };
+        let enqueue = SmsEnqueue { message, idempotency_key: request.idempotency_key, purpose };
         let sending = Box::pin(self.run(&tenant, sms::Enqueue(enqueue)));
         idempotent_attempt::repeatable(sending).await.map(Response::new)
     }

@@ -32,10 +32,11 @@ use node_api::{
     tenant_scope::TenantScope,
 };
 use proto::v1::{
-    AwaitTombstoneReply, AwaitTombstoneRequest, CallerData, Document, ErasureReply, ErasureRequest,
-    ErasureState, FoundCalls, GetDocumentsRequest, NumberSearch, StoreErasure, TenantRow,
-    Tombstone, directory_entry, document, erasure_server, node_erasure_server,
-    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
+    AwaitTombstoneReply, AwaitTombstoneRequest, CallerData, Document, EraseConversationRequest,
+    EraseConversations, ErasureReply, ErasureRequest, ErasureState, FoundCalls,
+    GetDocumentsRequest, NumberSearch, StoreErasure, TenantRow, Tombstone, directory_entry,
+    document, erasure_server, node_erasure_server, peer_query_reply::PeerQueryResult,
+    peer_query_request::PeerQuery,
 };
 use tokio::task::spawn_blocking;
 use tonic::{Request, Response, Status};
@@ -101,12 +102,26 @@ impl erasure_server::Erasure for ErasureService {
     ) -> Result<Response<ErasureReply>, Status> {
         let scope = TenantScope::of(&request)?;
         TenantAccessLevel::of(&request).require_whole_tenant("the tenant's personal data")?;
-        let report = Box::pin(self.erase_person(&scope, request.into_inner())).await?;
+        let report = Box::pin(self.erase_person(&scope, request.into_inner(), false)).await?;
         let anonymous =
             ErasureReply { number: String::new(), linked_numbers: Vec::new(), ..report.clone() };
         let mut response = Response::new(report);
         response.extensions_mut().insert(ErasureReport::new(&anonymous));
         Ok(response)
+    }
+
+    async fn erase_conversation(
+        &self,
+        request: Request<EraseConversationRequest>,
+    ) -> Result<Response<ErasureReply>, Status> {
+        let scope = TenantScope::of(&request)?;
+        TenantAccessLevel::of(&request).require_whole_tenant("erasing a conversation")?;
+        let conversation = request.get_ref().conversation_id;
+        if conversation == 0 {
+            return Err(Status::invalid_argument("conversation_id is missing"));
+        }
+        let request = ErasureRequest { conversation, ..ErasureRequest::default() };
+        Box::pin(self.erase_person(&scope, request, true)).await.map(Response::new)
     }
 }
 
@@ -140,11 +155,13 @@ impl ErasureService {
         Self { querier: ClusterQuerier { shards }, audio_store, dispatcher, local }
     }
 
-    /// Erases the person's conversations, and the data of each of their phone numbers.
+    /// Erases the person's conversations, and the data of each of their phone numbers. With
+    /// `is_exact`, it erases only the request's conversation.
     async fn erase_person(
         &self,
         scope: &TenantScope,
         request: ErasureRequest,
+        is_exact: bool,
     ) -> Result<ErasureReply, Status> {
         if self.dispatcher.is_rehearsal() && !request.dry_run {
             let why = "this cluster is a rehearsal, which deletes nothing; use --dry-run";
@@ -165,7 +182,12 @@ impl ErasureService {
         let selection = if let Some(selection) = selection {
             let feature = VersionedFeature("erasure without a number", Feature::Conversations);
             require_feature(directory.rules, feature)?;
-            selection
+            if is_exact {
+                let feature =
+                    VersionedFeature("erasing one conversation", Feature::ConversationTurns);
+                require_feature(directory.rules, feature)?;
+            }
+            EraseConversations { is_exact, ..selection }
         } else {
             // The error must not quote the input, because it is written to the audit log.
             let resolved = resolve(request.number, name, &documents).await?.ok_or_else(|| {

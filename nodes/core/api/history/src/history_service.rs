@@ -101,7 +101,10 @@ impl history_server::History for HistoryService {
         let (page, next) = self.run(planner.changes(&request)).await?;
 
         let page = page.ok_or_else(|| planner.lost_cursor_status(&request))?;
-        let next_cursor = planner.encode_cursor(&next.unwrap_or_default());
+        let version = self.queries.read_local_directory(Directory::cluster_version).await;
+        let names_channel = Feature::ConversationTurns.is_enabled(version.unwrap_or(0));
+        let channel = names_channel.then(|| request.channel());
+        let next_cursor = planner.encode_cursor(&next.unwrap_or_default(), channel);
         Ok(Response::new(ListContactChangesResponse { next_cursor, ..page }))
     }
 
@@ -277,6 +280,7 @@ pub async fn visibility(
     let queues = if is_supervisor { user.permanent_queues() } else { user.queues() };
     let unit_queues = queues.iter().filter(|queue| access.owns_queue(queue));
     Some(HistoryVisibility {
+        pickable_queues: Vec::new(),
         unit_queues: unit_queues.cloned().collect(),
         unit_numbers: user.unit_numbers(),
         all_except: None,

@@ -64,8 +64,11 @@ impl ConversationHubMetrics {
     pub fn count_message(&self, kind: ConversationUpdateKind) {
         let kind = match kind {
             ConversationUpdateKind::CustomerMessage => "customer",
-            ConversationUpdateKind::Reply => "reply",
-            ConversationUpdateKind::CustomerLeft | ConversationUpdateKind::Other => "other",
+            ConversationUpdateKind::Reply | ConversationUpdateKind::Started => "reply",
+            ConversationUpdateKind::CustomerLeft
+            | ConversationUpdateKind::ReplyFailed
+            | ConversationUpdateKind::Reopened
+            | ConversationUpdateKind::Other => "other",
             ConversationUpdateKind::Erased | ConversationUpdateKind::Unspecified => return,
         };
         self.messages.get_or_create_owned(&[("kind", kind)]).inc();

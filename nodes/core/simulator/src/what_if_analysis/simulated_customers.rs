@@ -114,7 +114,9 @@ impl SimulatedCustomers {
             Step::EndHandling if customer.follow_ups.is_empty() => {
                 Action::Close(CloseConversation { last_message })
             }
-            Step::EndHandling => Action::WaitForCustomer(WaitForCustomer { last_message }),
+            Step::EndHandling => {
+                Action::WaitForCustomer(WaitForCustomer { last_message, follow_up_ms: 0 })
+            }
         };
         Some(Kind::ControlConversation(ControlConversation {
             conversation: index as u64 + 1,

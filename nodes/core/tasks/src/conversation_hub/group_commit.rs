@@ -8,8 +8,8 @@ use std::time::Duration;
 use api_types::worker_tasks::conversations;
 use node::poll_timer::next_poll;
 use proto::v1::{
-    ConversationUpdateKind, NewMessage, NewMessages, StoredMessage, SyncConversations,
-    SyncConversationsResult, command,
+    ConversationMessage, ConversationNoteEvent, ConversationUpdateKind, NewMessage, NewMessages,
+    StoredMessage, SyncConversations, SyncConversationsResult, command,
 };
 use telemetry::{Span, TraceSpanKind};
 use tokio::{
@@ -82,7 +82,7 @@ impl TenantHub {
 
     async fn try_to_append(&self, new: &mut NewMessage) -> Result<StoredMessage, Status> {
         // The shard takes every stored conversation, so its limits apply before the message is stored.
-        if new.conversation == 0 {
+        if new.conversation == 0 && Sender::of(new) != Sender::Agent {
             let inbox = new.inbox.clone();
             let status =
                 self.read_shard(move |tenant, now| tenant.view_at(now).inbox_status(&inbox));
@@ -93,11 +93,15 @@ impl TenantHub {
         }
 
         let sender = Sender::of(new);
-        if new.message.as_ref().is_none_or(|message| message.attachments.is_empty()) {
+        let is_slow = |message: &ConversationMessage| {
+            !message.attachments.is_empty()
+                || message.event() == ConversationNoteEvent::ContentRemoved
+        };
+        if !new.message.as_ref().is_some_and(is_slow) {
             return self.join_batch(sender, Some(Box::new(new.clone()))).await;
         }
 
-        // An upload would hold up its whole batch, so it has a task of its own.
+        // An upload or a removal would hold up its whole batch, so it has a task of its own.
         let _permit = self.uploads.acquire(sender)?;
         let tenant = self.node.tenant_by_number(self.tenant).await?;
         let upload = conversations::Append(NewMessages { messages: vec![new.clone()] });
@@ -215,7 +219,11 @@ impl TenantHub {
                 }
                 ConversationUpdateKind::Reply => watchers.stop_typing(conversation, Side::Agent),
                 ConversationUpdateKind::Erased => woken.push(conversation),
-                ConversationUpdateKind::Other | ConversationUpdateKind::Unspecified => {}
+                ConversationUpdateKind::ReplyFailed
+                | ConversationUpdateKind::Started
+                | ConversationUpdateKind::Reopened
+                | ConversationUpdateKind::Other
+                | ConversationUpdateKind::Unspecified => {}
             }
         }
         woken.into_iter().for_each(|conversation| watchers.wake(conversation));

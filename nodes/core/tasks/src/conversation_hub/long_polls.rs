@@ -255,7 +255,8 @@ fn is_waiting(live: &LiveConversation) -> bool {
 fn revision(change: &ConversationChange, for_customer: bool) -> String {
     let for_reader = |live: &LiveConversation| match for_customer {
         true => {
-            LiveConversation { state: live.state, since_ms: live.since_ms, ..Default::default() }
+            let &LiveConversation { state, since_ms, agent_on_call, .. } = live;
+            LiveConversation { state, since_ms, agent_on_call, ..Default::default() }
         }
         false => live.clone(),
     };

@@ -7,8 +7,8 @@ use std::{
 
 use prost::Message as _;
 use proto::v1::{
-    ApplyConversationUpdates, Conversation, ConversationMessage, ConversationUpdateKind,
-    MessageDelivery, MessageDeliveryState,
+    ApplyConversationUpdates, Conversation, ConversationMessage, ConversationNoteEvent,
+    ConversationUpdateKind, MessageDelivery, MessageDeliveryState,
 };
 use tokio::time::Instant;
 
@@ -50,7 +50,15 @@ impl MessageCache {
         }
         self.position = Some(range.position);
 
-        changed.into_iter().for_each(|conversation| self.merge(conversation, true));
+        for conversation in changed {
+            let is_removal =
+                |it: &ConversationMessage| it.event() == ConversationNoteEvent::ContentRemoved;
+            if conversation.messages.iter().any(is_removal) {
+                self.remove(conversation.id);
+                self.generation += 1;
+            }
+            self.merge(conversation, true);
+        }
         for update in &range.updates {
             if update.kind() == ConversationUpdateKind::Erased {
                 self.remove(update.conversation);

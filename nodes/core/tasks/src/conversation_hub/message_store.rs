@@ -33,6 +33,8 @@ pub struct ConversationTenant {
     pub documents: Arc<DocumentStore>,
     /// The version of the configuration.
     pub version: u64,
+    /// The cluster version.
+    pub cluster_version: u32,
     subscriptions: Vec<WebhookSubscription>,
 }
 
@@ -59,6 +61,7 @@ impl ConversationTenant {
             channel,
             queue,
             sms_provider: inbox.provider.clone(),
+            masks_card_data: inbox.mask_card_data,
             ..NewMessage::default()
         }
     }
@@ -97,6 +100,7 @@ impl ConversationHubs {
                     number: row.number,
                     documents: Arc::clone(directory.document_store()),
                     version: directory.version(),
+                    cluster_version: directory.cluster_version(),
                     subscriptions: subscriptions(directory, [name]),
                     name: name.into_owned(),
                 }
@@ -206,7 +210,7 @@ pub(super) const fn is_for_customer(kind: ConversationMessageKind) -> bool {
         | Message::AutoReply
         | Message::CustomerLeft
         | Message::Rating => true,
-        Message::Note | Message::Automatic | Message::Unspecified => false,
+        Message::Note | Message::Forward | Message::Automatic | Message::Unspecified => false,
     }
 }
 

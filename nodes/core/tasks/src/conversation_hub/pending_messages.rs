@@ -59,7 +59,11 @@ impl Sender {
     pub(super) fn of(new: &NewMessage) -> Self {
         let kind = new.message.as_ref().map(|message| message.kind());
         match kind {
-            Some(ConversationMessageKind::Reply | ConversationMessageKind::Note) => Self::Agent,
+            Some(
+                ConversationMessageKind::Reply
+                | ConversationMessageKind::Note
+                | ConversationMessageKind::Forward,
+            ) => Self::Agent,
             _ if new.inbox_type() == InboxType::Api => Self::ApiInbox,
             _ => Self::Visitor,
         }

@@ -11,6 +11,7 @@ use super::{
     ConversationHubs, lock,
     message_cache::MessageCache,
     pending_messages::{PendingMessages, UploadBudget},
+    presence::Sightings,
     watchers::{Side, Watchers},
 };
 
@@ -26,6 +27,7 @@ pub(super) struct TenantHub {
     pub(super) uploads: UploadBudget,
     pub(super) cache: Mutex<MessageCache>,
     pub(super) watchers: Mutex<Watchers>,
+    pub(super) sightings: Mutex<Sightings>,
     pub(super) long_polls: Semaphore,
     has_stopped: watch::Sender<bool>,
 }
@@ -40,6 +42,7 @@ impl TenantHub {
             uploads: UploadBudget::default(),
             cache: Mutex::default(),
             watchers: Mutex::default(),
+            sightings: Mutex::default(),
             long_polls: Semaphore::new(LONG_POLLS_MAX),
             has_stopped: watch::Sender::new(false),
         }
@@ -50,6 +53,7 @@ impl TenantHub {
         tokio::select! {
             () = Box::pin(self.commit_batches()) => {}
             _ = Box::pin(self.follow_shard()) => {}
+            _ = Box::pin(self.follow_presence()) => {}
         }
         lock(&self.node.running).remove(&self.tenant);
         self.has_stopped.send_replace(true);
@@ -63,7 +67,14 @@ impl TenantHub {
                 Kind::Append(message) => {
                     response.stored = Some(Box::pin(self.append(message)).await?);
                 }
-                Kind::Read(read) => response.changes = Box::pin(self.wait(read)).await?,
+                Kind::Read(read) => {
+                    let visitor = read.cursors.first().filter(|_| read.for_customer);
+                    if let Some(cursor) = visitor {
+                        lock(&self.sightings).see_visitor(cursor.conversation_id);
+                    }
+                    response.changes = Box::pin(self.wait(read)).await?;
+                }
+                Kind::ConnectedAgent(name) => lock(&self.sightings).see_agent(name),
                 Kind::Typing(typing) => {
                     let side = if typing.agent.is_empty() { Side::Customer } else { Side::Agent };
                     lock(&self.watchers).start_typing(typing.conversation, side);

@@ -103,6 +103,7 @@ fn mailbox_config(directory: &Directory, job: &ScheduledJob) -> Option<MailboxCo
             settings: Some(settings),
             queue: inbox.route.as_ref()?.queue.clone(),
             subscriptions: subscriptions(directory, [tenant]),
+            masks_card_data: inbox.mask_card_data,
         },
     })
 }

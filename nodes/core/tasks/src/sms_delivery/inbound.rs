@@ -8,7 +8,10 @@
 
 use std::time::Duration;
 
-use api_types::worker_tasks::{WorkerTask, sms};
+use api_types::{
+    card_data,
+    worker_tasks::{WorkerTask, sms},
+};
 use cluster_version::Feature;
 use node::{monotonic_clock::now_ms, task_dispatcher::WorkerTaskError};
 use proto::v1::{
@@ -27,8 +30,12 @@ impl SmsTasks {
     pub async fn receive(
         &self,
         tenant: &SmsTenant,
-        reply: SmsInbound,
+        mut reply: SmsInbound,
     ) -> Result<(), WorkerTaskError> {
+        let provider = reply.provider.as_ref().map_or("", |provider| &provider.name);
+        let is_masked =
+            tenant.inboxes.iter().any(|it| it.provider == provider && it.mask_card_data);
+        let context = self.context(tenant, !reply.media_urls.is_empty()).await?;
         let needs_buffer = Feature::SmsOptOuts.is_enabled(tenant.cluster_version)
             && !matches!(reply.intent(), SmsIntent::Unspecified | SmsIntent::Help);
         let has_fallback = needs_buffer || self.has_spool(tenant);
@@ -39,13 +46,16 @@ impl SmsTasks {
             SmsIntent::OptIn if !tenant.buffered.is_empty() => {
                 Err(WorkerTaskError::Temporary("earlier opt-outs are waiting".to_owned()))
             }
-            _ => self.store(tenant, sms::Inbound(reply.clone()), has_fallback).await,
+            _ => self.store(context, sms::Inbound(reply.clone()), has_fallback).await,
         };
         let error = match stored {
             Ok(()) | Err(WorkerTaskError::NotConfigured(_)) => return stored,
             Err(error) => error,
         };
 
+        if is_masked {
+            card_data::mask_text(&mut reply.text);
+        }
         let kind = Some(Kind::Message(reply.clone()));
         let spooled = SpooledSms { id: reply.id, received_at_ms: reply.received_at_ms, kind };
         let is_spooled = self.spool(tenant, spooled).await;
@@ -68,7 +78,8 @@ impl SmsTasks {
     ) -> Result<(), WorkerTaskError> {
         let kind = Some(Kind::Receipt(receipt.clone()));
         let spooled = SpooledSms { id, received_at_ms: now_ms(), kind };
-        let stored = self.store(tenant, sms::Receipt(receipt), self.has_spool(tenant)).await;
+        let stored =
+            self.store(tenant.context(None), sms::Receipt(receipt), self.has_spool(tenant)).await;
         if stored.is_err() && self.spool(tenant, spooled).await { Ok(()) } else { stored }
     }
 
@@ -78,7 +89,8 @@ impl SmsTasks {
             return self.store_buffered(tenant).await;
         }
         let delivery = SmsSpoolDelivery { buffered: tenant.buffered_replies(), until_ms: now_ms() };
-        match self.run(tenant, sms::DeliverSpool(delivery), None).await {
+        let task = sms::DeliverSpool(delivery).with_context(self.context(tenant, true).await?);
+        match self.dispatcher.run(task).await {
             Ok(has_more) if has_more => Ok(()),
             Ok(_) => self.release_buffered(tenant).await,
             // Opt-outs do not wait for the recording store.
@@ -86,16 +98,32 @@ impl SmsTasks {
         }
     }
 
+    /// Returns the context of a task, which needs the providers' secrets if it may fetch media.
+    async fn context(
+        &self,
+        tenant: &SmsTenant,
+        has_media: bool,
+    ) -> Result<SmsTask, WorkerTaskError> {
+        if !has_media || tenant.inboxes.is_empty() {
+            return Ok(tenant.context(None));
+        }
+        let mut context = self.contexts.request_context(tenant.number, Vec::new()).await?;
+        for provider in tenant.providers().iter().filter(|provider| provider.http.is_some()) {
+            context.secrets.extend(self.secrets(tenant, provider).await.unwrap_or_default());
+        }
+        Ok(SmsTask { context: Some(context), ..tenant.context(None) })
+    }
+
     /// Runs a task, and waits only briefly for it if there is a fallback. The task then continues,
     /// because cancelling a transaction closes its connection, which makes a slow database slower.
     async fn store<T: WorkerTask<Context = SmsTask, Output = ()>>(
         &self,
-        tenant: &SmsTenant,
+        context: SmsTask,
         operation: T,
         has_fallback: bool,
     ) -> Result<(), WorkerTaskError> {
         let dispatcher = self.dispatcher.clone();
-        let request = operation.with_context(tenant.context(None));
+        let request = operation.with_context(context);
         let storing = Box::pin(async move { dispatcher.run::<T>(request).await });
         if !has_fallback {
             return storing.await;

@@ -124,5 +124,6 @@ fn to_inbound(reply: BufferedSms, providers: &[SmsProvider]) -> SmsInbound {
         received_at_ms: reply.received_at_ms,
         intent: reply.intent,
         is_answered: reply.is_answered,
+        media_urls: Vec::new(),
     }
 }

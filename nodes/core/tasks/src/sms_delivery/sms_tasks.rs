@@ -181,12 +181,13 @@ fn foreign_senders(directory: &Directory, tenant: TenantName<&str>) -> BTreeSet<
     let documents =
         sms_documents(directory).filter(|document| document.tenant == tenant.wire_name());
     let foreign = documents.filter_map(|document| match &document.kind {
-        Some(document::Kind::SmsProvider(provider)) => config::is_another_tenants_number(
-            directory.document_store(),
-            tenant.wire_name(),
-            &provider.sender,
-        )
-        .then(|| provider.name.clone()),
+        Some(document::Kind::SmsProvider(provider)) => {
+            let mut senders = [&provider.sender].into_iter().chain(&provider.other_senders);
+            let store = directory.document_store();
+            let tenant = tenant.wire_name();
+            let is_foreign = senders.any(|it| config::is_another_tenants_number(store, tenant, it));
+            is_foreign.then(|| provider.name.clone())
+        }
         _ => None,
     });
     foreign.collect()

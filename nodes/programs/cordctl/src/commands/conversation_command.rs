@@ -1,6 +1,7 @@
 //! Implements `cordctl conversation`, which lists, reads, answers and routes conversations.
 
 mod conversation_views;
+mod supervision;
 
 use std::{
     fs,
@@ -13,7 +14,7 @@ use proto::v1::{
     ActOnConversationRequest, Channel, Conversation, ConversationAction, ConversationAttachment,
     ConversationState, GetConversationAttachmentRequest, GetConversationRequest,
     ListOpenConversationsRequest, MessageReceipt, PostInboxMessageRequest,
-    SearchConversationsRequest, SendConversationMessageRequest,
+    SearchConversationsRequest, SendConversationMessageRequest, StartConversationRequest,
     conversations_client::ConversationsClient,
 };
 
@@ -22,6 +23,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{ToJson as _, format_id, json_object},
+    local_time_parsing::{TimeArg, parse_time},
     output_rendering::OutputRenderer,
 };
 
@@ -42,7 +44,10 @@ pub(crate) enum ConversationCommand {
     /// - `state`, `queue`, `agent`, `priority`, `position`: Where it is in its routing.
     ///
     /// - `started_at_ms`, `since_ms`, `unanswered_since_ms`: When it was opened, when it entered its
-    ///   state, and when the customer's oldest unanswered message arrived.
+    ///   state, and since when the centre owes the customer a message.
+    ///
+    /// - `follow_up_at_ms`, `customer_away`: When it returns to its queue, and whether a chat's visitor
+    ///   is not connected.
     List(ListArgs),
     /// Search the open and closed conversations, newest first.
     ///
@@ -61,7 +66,7 @@ pub(crate) enum ConversationCommand {
     ///
     /// - `last_message`, `messages`: The number of the last message, and each message's `number`,
     ///   `id`, `kind`, `author`, `sent_at_ms`, `text`, `attachments`, `notices`, `delivery`,
-    ///   `delivery_error` and `rating`.
+    ///   `delivery_error`, `rating`, `event` and `removed`.
     Show(ConversationId),
     /// Post a customer's message to an API inbox, as its connector would.
     ///
@@ -75,18 +80,14 @@ pub(crate) enum ConversationCommand {
         #[command(flatten)]
         message: MessageArgs,
     },
-    /// Send a reply to the customer, or add a note.
+    /// Write to a customer first, by e-mail, SMS or an API inbox.
     ///
     /// JSON output is an object with the `conversation_id` and the message's `number`.
-    Reply {
-        #[command(flatten)]
-        conversation: ConversationId,
-        #[command(flatten)]
-        message: MessageArgs,
-        /// Add a note for colleagues, which the customer never sees.
-        #[arg(long)]
-        note: bool,
-    },
+    Start(StartArgs),
+    /// Send a reply to the customer, forward an e-mail, or add a note.
+    ///
+    /// JSON output is an object with the `conversation_id` and the message's `number`.
+    Reply(ReplyArgs),
     /// Save an attachment in a file.
     ///
     /// JSON output is an object with the `file` and its `size` in bytes.
@@ -124,6 +125,36 @@ pub(crate) enum ConversationCommand {
     ///
     /// JSON output is an object with the fields of `cordctl conversation search`.
     EndWrapUp(ConversationId),
+    /// Free a conversation's agent until a time, or until the customer writes again.
+    ///
+    /// JSON output is an object with the fields of `cordctl conversation search`.
+    FollowUp {
+        #[command(flatten)]
+        conversation: ConversationId,
+        /// When it returns to its queue, such as `+2d` or `2026-05-04T09:00` in the tenant's time zone.
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+        at: TimeArg,
+    },
+    /// Give a queued conversation at once to an agent of its queue.
+    ///
+    /// JSON output is an object with the fields of `cordctl conversation search`.
+    Pick {
+        #[command(flatten)]
+        conversation: ConversationId,
+        /// The agent, who must be logged in.
+        #[arg(long)]
+        agent: String,
+    },
+    /// Reopen a closed conversation, which returns it to its last queue.
+    ///
+    /// JSON output is an object with the fields of `cordctl conversation search`.
+    Reopen(ConversationId),
+    /// Close a conversation, and route no further message from its customer's address.
+    ///
+    /// JSON output is an object with the fields of `cordctl conversation search`.
+    Block(ConversationId),
+    #[command(flatten)]
+    Supervision(supervision::SupervisionCommand),
 }
 
 #[derive(Debug, Clone, Copy, Args)]
@@ -191,6 +222,43 @@ pub(crate) struct MessageArgs {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct StartArgs {
+    /// Name of an inbox of the type `email`, `sms` or `api`.
+    inbox: String,
+    /// The customer's e-mail address, phone number or ID in the messenger.
+    #[arg(long, value_name = "ADDRESS")]
+    to: String,
+    /// The subject, which an e-mail needs.
+    #[arg(long, value_name = "TEXT")]
+    subject: Option<String>,
+    /// Send a copy of an e-mail to this address. Repeat it for several.
+    #[arg(long, value_name = "ADDRESS")]
+    cc: Vec<String>,
+    #[command(flatten)]
+    message: MessageArgs,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ReplyArgs {
+    #[command(flatten)]
+    conversation: ConversationId,
+    #[command(flatten)]
+    message: MessageArgs,
+    /// Add a note for colleagues, which the customer never sees.
+    #[arg(long, conflicts_with_all = ["to", "cc", "forward"])]
+    note: bool,
+    /// Send an e-mail to this address instead of the customer's. Repeat it for several.
+    #[arg(long, value_name = "ADDRESS")]
+    to: Vec<String>,
+    /// Send a copy of an e-mail to this address. Repeat it for several.
+    #[arg(long, value_name = "ADDRESS")]
+    cc: Vec<String>,
+    /// Forward the e-mail with this number, including its attachments.
+    #[arg(long, value_name = "N", requires = "to")]
+    forward: Option<u32>,
+}
+
+#[derive(Debug, Args)]
 #[command(group(ArgGroup::new("target").required(true)))]
 pub(crate) struct TransferArgs {
     #[command(flatten)]
@@ -217,6 +285,17 @@ cordctl conversation transfer 5f3a9c0e12b47d68 --queue billing --note 'Asks abou
 cordctl conversation close 5f3a9c0e12b47d68
 cordctl conversation end-wrap-up 5f3a9c0e12b47d68
 cordctl conversation download 5f3a9c0e12b47d68 3 --into invoice.pdf
+cordctl conversation start support --to ada@example.com --subject 'Your order' 'It ships today.'
+cordctl conversation follow-up 5f3a9c0e12b47d68 --at 2030-05-06T09:00
+cordctl conversation pick 5f3a9c0e12b47d68 --agent anna
+cordctl conversation reopen 5f3a9c0e12b47d68
+cordctl conversation block 5f3a9c0e12b47d68
+cordctl conversation blocked
+cordctl conversation unblock support spam@example.com
+cordctl conversation erase 5f3a9c0e12b47d68
+cordctl conversation transfer-many 5f3a9c0e12b47d68 6a4b0d1f23c58e79 --queue billing
+cordctl conversation close-many 5f3a9c0e12b47d68 6a4b0d1f23c58e79
+cordctl conversation remove 5f3a9c0e12b47d68 3 --attachment 0 --yes
 ";
 
 pub(crate) async fn run(
@@ -244,14 +323,9 @@ pub(crate) async fn run(
             let rpc = ConversationsClient::post_inbox_message;
             return show_receipt(cluster.send("conversation post", request, rpc).await?, output);
         }
-        ConversationCommand::Reply { conversation, message, note } => {
-            let ((id, text, attachments), conversation_id) =
-                (message.into_fields()?, conversation.id);
-            let request =
-                SendConversationMessageRequest { conversation_id, id, text, note, attachments };
-            let rpc = ConversationsClient::send_conversation_message;
-            return show_receipt(cluster.send("conversation reply", request, rpc).await?, output);
-        }
+        ConversationCommand::Start(args) => return start(args, cluster, output).await,
+        ConversationCommand::Reply(args) => return reply(args, cluster, output).await,
+        ConversationCommand::Supervision(it) => return supervision::run(it, cluster, output).await,
         ConversationCommand::Download { conversation, message: number, index, into } => {
             let conversation_id = conversation.id;
             let request = GetConversationAttachmentRequest { conversation_id, number, index };
@@ -271,6 +345,17 @@ pub(crate) async fn run(
         ConversationCommand::EndWrapUp(it) => {
             ("end-wrap-up", it.request(ConversationAction::EndWrapUp))
         }
+        ConversationCommand::FollowUp { conversation, at } => {
+            let follow_up_at = at.text();
+            let request = conversation.request(ConversationAction::FollowUp);
+            ("follow-up", ActOnConversationRequest { follow_up_at, ..request })
+        }
+        ConversationCommand::Pick { conversation, agent } => {
+            let request = conversation.request(ConversationAction::Pick);
+            ("pick", ActOnConversationRequest { agent, ..request })
+        }
+        ConversationCommand::Reopen(it) => ("reopen", it.request(ConversationAction::Reopen)),
+        ConversationCommand::Block(it) => ("block", it.request(ConversationAction::BlockSender)),
     };
     let what = format!("conversation {verb} {}", format_id(request.conversation_id));
     let changed =
@@ -300,6 +385,41 @@ impl MessageArgs {
         let random = || format!("cordctl-{:016x}", RandomState::new().hash_one(0));
         Ok((self.message_id.unwrap_or_else(random), self.text.unwrap_or_default(), attachments))
     }
+}
+
+async fn start(
+    StartArgs { inbox, to, subject, cc, message }: StartArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let (id, text, attachments) = message.into_fields()?;
+    let subject = subject.unwrap_or_default();
+    let name = String::new();
+    let request = StartConversationRequest { inbox, to, id, text, attachments, name, subject, cc };
+    let rpc = ConversationsClient::start_conversation;
+    show_receipt(cluster.send("conversation start", request, rpc).await?, output)
+}
+
+async fn reply(
+    ReplyArgs { conversation, message, note, to, cc, forward }: ReplyArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let (id, text, attachments) = message.into_fields()?;
+    let conversation_id = conversation.id;
+    let forward = forward.unwrap_or(0);
+    let request = SendConversationMessageRequest {
+        conversation_id,
+        id,
+        text,
+        note,
+        attachments,
+        to,
+        cc,
+        forward,
+    };
+    let rpc = ConversationsClient::send_conversation_message;
+    show_receipt(cluster.send("conversation reply", request, rpc).await?, output)
 }
 
 async fn list(

@@ -38,6 +38,9 @@ pub(crate) enum DoNotCallCommand {
         /// Why the numbers are listed.
         #[arg(long)]
         reason: Option<String>,
+        /// Block only marketing. Service messages and answers to a customer's own message are still sent.
+        #[arg(long)]
+        marketing_only: bool,
     },
     /// Add the phone numbers in a spreadsheet.
     ///
@@ -53,8 +56,8 @@ pub(crate) enum DoNotCallCommand {
     /// List the entries, ordered by number.
     ///
     /// JSON output is an array with one object for each entry, with its `number`, `source` (`user`,
-    /// `flow`, `disposition`, `sms`, `unwanted`, `contact` or `sms-contact`), `reason`, `added_by`
-    /// and `added_at_ms`.
+    /// `marketing`, `registry`, `flow`, `disposition`, `sms`, `unwanted`, `contact` or `sms-contact`),
+    /// `reason`, `added_by` and `added_at_ms`.
     List {
         /// Show only the entry of this phone number.
         #[arg(long)]
@@ -102,8 +105,8 @@ pub(crate) async fn run(
 ) -> Result<String, CliError> {
     cluster.extend_timeout(EXTRA_TIMEOUT);
     match command {
-        DoNotCallCommand::Add { numbers, reason } => {
-            add(numbers, &reason.unwrap_or_default(), cluster, output).await
+        DoNotCallCommand::Add { numbers, reason, marketing_only } => {
+            add(numbers, &reason.unwrap_or_default(), marketing_only, cluster, output).await
         }
         DoNotCallCommand::Import(args) => {
             let what = "do-not-call import";
@@ -144,6 +147,7 @@ pub(crate) async fn run(
 async fn add(
     numbers: Vec<String>,
     reason: &str,
+    marketing_only: bool,
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
@@ -153,6 +157,7 @@ async fn add(
         number,
         reason: reason.to_owned(),
         from_registry: false,
+        marketing_only,
     };
     let entries = numbers.into_iter().map(entry).collect();
     let request = AddDoNotCallRequest { entries, dry_run: false };

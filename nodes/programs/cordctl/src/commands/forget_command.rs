@@ -101,14 +101,26 @@ pub(crate) async fn run(
         confirm(&args, cluster, output).await?;
     }
     let reply = forget(&args, args.dry_run, cluster).await?;
-    let is_complete = reply.complete;
-    let report = render(&reply, &person(&args, &reply), args.dry_run, output)?;
-    if is_complete || args.dry_run {
+    match args.dry_run {
+        true => render(&reply, &person(&args, &reply), true, output),
+        false => report("forget", &reply, &person(&args, &reply), output),
+    }
+}
+
+/// Reports an erasure of the data of `person`, and fails if it is incomplete.
+pub(super) fn report(
+    what: &str,
+    reply: &ErasureReply,
+    person: &str,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let report = render(reply, person, false, output)?;
+    if reply.complete {
         return Ok(report);
     }
     crate::write_stdout(&report)?;
     Err(CliError::Incomplete {
-        what: "forget".to_owned(),
+        what: what.to_owned(),
         left: "the erasure is incomplete; the report says what remains and what to do".to_owned(),
     })
 }

@@ -9,8 +9,8 @@ use std::{
 
 use clap::{ArgGroup, Args, Subcommand};
 use proto::v1::{
-    CallVariable, ListSmsProvidersRequest, ListSmsRequest, ReviewSmsRequest, SendSmsRequest,
-    SmsMessage, sms_client::SmsClient,
+    CallVariable, ContactPurpose, ListSmsProvidersRequest, ListSmsRequest, ReviewSmsRequest,
+    SendSmsRequest, SmsMessage, sms_client::SmsClient,
 };
 
 use crate::{
@@ -78,6 +78,10 @@ pub(crate) struct SendArgs {
     /// The SmsProvider to use instead of the default provider.
     #[arg(long, value_name = "NAME")]
     provider: Option<String>,
+    /// Why the message is sent. An opt-out from marketing does not block `service`. The default is the
+    /// template's purpose, or else `marketing`.
+    #[arg(long, value_parser = ["marketing", "service"])]
+    purpose: Option<String>,
     /// Show the text and the number of segments, and send nothing.
     #[arg(long)]
     dry_run: bool,
@@ -158,6 +162,7 @@ async fn send(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
+    let purpose = ContactPurpose::WORDS.iter().find(|it| Some(it.word) == args.purpose.as_deref());
     let request = SendSmsRequest {
         to: args.recipient,
         text: args.text.unwrap_or_default(),
@@ -168,6 +173,7 @@ async fn send(
         // The request is repeated on another node if one fails, which must not send a second SMS.
         idempotency_key: format!("cordctl-{:016x}", RandomState::new().hash_one(0)),
         dry_run: args.dry_run,
+        purpose: purpose.map_or(0, |it| it.value),
     };
     let message = cluster.send("sms send", request, SmsClient::send_sms).await?;
     let segments = pluralize(message.segments as usize, "segment");

@@ -13,7 +13,8 @@ use crate::yaml::{
 };
 
 /// The fields that only text queues have.
-const TEXT_FIELDS: [&str; 4] = [
+const TEXT_FIELDS: [&str; 5] = [
+    "disable_picking",
     "customer_idle_seconds",
     "auto_close_seconds",
     "preferred_agent_seconds",

@@ -71,7 +71,7 @@ pub(crate) fn parse_template(
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> SmsTemplate {
-    let mut template = SmsTemplate { name, text: String::new() };
+    let mut template = SmsTemplate { name, ..SmsTemplate::default() };
     let (line, errors) = (fields.line_of("text"), diagnostics.errors.len());
     fields.scalar_fields(&mut template, diagnostics);
     // The shortest values show whether the template can ever be sent.

@@ -237,6 +237,7 @@ impl<'a> ReferenceCollector<'a> {
             self.required("route.queue".to_owned(), "Queue", &route.queue);
         }
         self.required("provider".to_owned(), "SmsProvider", &inbox.provider);
+        self.list("outbound_queues", "Queue", &inbox.outbound_queues);
         self.skill_requirements(&inbox.skills);
         if let Some(chat) = &inbox.chat {
             self.required("chat.after_hours_inbox".to_owned(), "Inbox", &chat.after_hours_inbox);

@@ -204,6 +204,7 @@ impl RandomConfigGenerator {
         (queue.customer_idle_seconds, queue.auto_close_seconds) = (0, 0);
         queue.preferred_agent_seconds = 0;
         queue.agent_idle_seconds = 0;
+        queue.disable_picking = false;
         if queue.rona() != RonaPolicy::StayReady {
             queue.rona_delay_seconds = 0;
         }
@@ -640,6 +641,7 @@ impl RandomConfigGenerator {
             24 => document::Kind::SmsTemplate(api_types::v1::SmsTemplate {
                 name: self.name(),
                 text: "Grüße, {name}: #1\nReply \"STOP\".".to_owned(),
+                purpose: api_types::v1::ContactPurpose::Service.into(),
             }),
             21 => document::Kind::Category(api_types::v1::Category {
                 name: self.name(),

@@ -92,6 +92,7 @@ pub(super) fn add_row(
                 number: change.number,
                 reason: REGISTRY_REASON.to_owned(),
                 from_registry: true,
+                marketing_only: false,
             };
             batch.text_bytes += REGISTRY_REASON.len();
             if change.is_deleted { &mut batch.deletions } else { &mut batch.entries }.push(entry);
@@ -210,6 +211,7 @@ fn add_entries(batch: &mut ListBatch, row: &OwnedRow, columns: &ListColumns) {
         number,
         reason: reason.clone(),
         from_registry: false,
+        marketing_only: false,
     }));
 }
 

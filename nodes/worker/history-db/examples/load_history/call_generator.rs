@@ -64,6 +64,7 @@ impl Centre {
                 call: call.call,
                 spent_ms,
                 wrap_up_queue: if from == "wrap-up" { call.queue.clone() } else { String::new() },
+                ..AgentRecord::default()
             })
         };
         let ended_ms = call.ended_ms;

@@ -59,7 +59,8 @@ async fn store(
     set.load_contacts(tx, [key].into()).await?;
     let contact = set.contacts.current.get_mut(&key).ok_or_else(not_found)?;
     let numbers: Vec<&str> = contact.numbers.iter().map(String::as_str).collect();
-    if !do_not_call::listed_among(tx, tenant, &numbers).await?.is_empty() {
+    let purpose = campaign.document.purpose();
+    if !do_not_call::scopes::blocked_among(tx, tenant, &numbers, purpose).await?.is_empty() {
         let message = "the contact is on the do-not-call list, so it cannot be called back";
         return Err(Failure::Refused(Cause::FailedPrecondition, message.into()));
     }

@@ -31,15 +31,19 @@ pub(super) async fn add(
     let (mut result, mut entries) = (ListImportResult::default(), BTreeMap::new());
     // The first row of a number counts, and a row from the registry is the weakest.
     let mut rows: Vec<_> = request.entries.iter().enumerate().collect();
-    rows.sort_by_key(|(_, row)| row.from_registry);
+    rows.sort_by_key(|(_, row)| (row.from_registry, row.marketing_only));
     for (index, row) in rows {
         match to_e164(row.number.trim(), task.country.as_ref()) {
             Ok(number) => {
                 // A long reason is cut, because it must not keep a number off the list.
                 entries.entry(number.clone()).or_insert_with(|| DoNotCallEntry {
                     number,
-                    source: if row.from_registry { do_not_call::registry::SOURCE } else { "user" }
-                        .into(),
+                    source: match (row.from_registry, row.marketing_only) {
+                        (true, _) => do_not_call::registry::SOURCE,
+                        (false, true) => do_not_call::scopes::MARKETING_SOURCE,
+                        (false, false) => "user",
+                    }
+                    .into(),
                     reason: row.reason.chars().take(REASON_CHARS_MAX).collect(),
                     added_by: task.user.clone(),
                     added_at_ms: task.now_ms,

@@ -114,7 +114,8 @@ async fn store(
         numbers.extend(contact.numbers.iter().map(String::as_str));
     }
     let existing = Contact::ids_by_number(tx, campaign.id, &numbers).await?;
-    let listed = do_not_call::listed_among(tx, tenant, &numbers).await?;
+    let purpose = campaign.document.purpose();
+    let listed = do_not_call::scopes::blocked_among(tx, tenant, &numbers, purpose).await?;
     let mut zones = BTreeSet::from_iter(Contact::zone_lists(tx, campaign.id).await?);
 
     let (mut rows_by_number, mut contacts) = (HashMap::<i64, u32>::new(), Vec::<Contact>::new());

@@ -82,6 +82,7 @@ pub(super) async fn queue(
             call_id: 0,
             created_ms: now_ms,
             expires_ms: quota.until_ms,
+            purpose: document.purpose(),
         });
     }
     sms::enqueue(tx, &messages).await

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_types::{
     TenantName, WebhookEventType,
     v1::{
-        Campaign, CampaignHolidays, CampaignTask, DateHours, DoNotCallEntry, JournalCampaignState,
-        WebhookSubscription, journal_change,
+        Campaign, CampaignHolidays, CampaignTask, ContactPurpose, DateHours, DoNotCallEntry,
+        JournalCampaignState, WebhookSubscription, journal_change,
     },
 };
 use serde_json::json;
@@ -186,14 +186,24 @@ impl<'a> WorkingSet<'a> {
     pub(super) async fn apply_do_not_call(&mut self, tx: &mut Transaction) -> Result<(), Error> {
         let opt_outs = std::mem::take(&mut self.opt_outs);
         do_not_call::add(tx, self.tenant, &opt_outs).await?;
-        let mut numbers = Vec::new();
-        for contact in self.contacts.current.values().filter(|contact| is_closable(contact)) {
-            numbers.extend(contact.numbers.iter().map(String::as_str));
-        }
-        let listed = do_not_call::listed_among(tx, self.tenant, &numbers).await?;
-        for contact in self.contacts.current.values_mut() {
-            if is_closable(contact) && contact.numbers.iter().any(|it| listed.contains(it)) {
-                contact.close(ContactState::DoNotCall);
+        for purpose in [ContactPurpose::Marketing, ContactPurpose::Service] {
+            let is_affected = |(campaign, _): &ContactKey, contact: &Contact| {
+                let row = self.campaigns.current.get(campaign);
+                let is_service =
+                    row.is_some_and(|it| it.document.purpose() == ContactPurpose::Service);
+                is_closable(contact) && is_service == (purpose == ContactPurpose::Service)
+            };
+            let affected = self.contacts.current.iter().filter(|(key, it)| is_affected(key, it));
+            let numbers = affected.flat_map(|(_, contact)| &contact.numbers);
+            let numbers: Vec<&str> = numbers.map(String::as_str).collect();
+            let listed =
+                do_not_call::scopes::blocked_among(tx, self.tenant, &numbers, purpose).await?;
+
+            for (key, contact) in &mut self.contacts.current {
+                if is_affected(key, contact) && contact.numbers.iter().any(|it| listed.contains(it))
+                {
+                    contact.close(ContactState::DoNotCall);
+                }
             }
         }
         Ok(())

@@ -1,18 +1,20 @@
 //! Stores new messages: uploads their attachments, and commits one journal entry for each batch.
 
+mod events;
 mod planning;
 mod targets;
 
 use api_types::{
     TenantName,
     v1::{
-        AttachmentObject, ConversationMessageKind, InboxType, NewMessage, StoredMessage,
-        WebhookSubscription,
+        AttachmentObject, ConversationMessageKind, ConversationNoteEvent, InboxType, NewMessage,
+        StoredMessage, WebhookSubscription,
     },
 };
 use futures::future::BoxFuture;
 use prost::Message as _;
 
+pub(super) use self::events::plan_deliveries;
 use self::planning::Planner;
 use super::{
     MessageStore, apply, cleanup,
@@ -127,11 +129,19 @@ impl MessageStore {
                 });
             }
 
+            Box::pin(planner.report_failures()).await?;
             let mut entry = planner.into_entry();
             if !entry.messages.is_empty() {
                 entry.subscriptions = apply::message_subscriptions(subscriptions);
             }
+            let has_removals = !entry.removals.is_empty();
             if self.commit(journal, entry).await? {
+                // The background job repeats this, so the messages need not fail with it.
+                if has_removals
+                    && let Err(error) = Box::pin(self.delete_erased_copies(tenant)).await
+                {
+                    tracing::warn!(%error, "the recording store still has a removed message");
+                }
                 return Ok(outcomes);
             }
         }
@@ -139,11 +149,14 @@ impl MessageStore {
     }
 }
 
-/// Returns true for a reply that joins the SMS outbox, and for a rating, which joins the surveys.
+/// Returns true for a reply that joins the SMS outbox, for a rating, which joins the surveys, and for
+/// a removal.
 fn changes_other_tables(new: &NewMessage) -> bool {
     let kind = new.message.as_ref().map(|message| message.kind()).unwrap_or_default();
     let is_sms = new.inbox_type() == InboxType::Sms || !new.sms_provider.is_empty();
-    kind == ConversationMessageKind::Rating || is_sms && validation::is_outbound(kind)
+    let is_removal =
+        new.message.as_ref().is_some_and(|it| it.event() == ConversationNoteEvent::ContentRemoved);
+    is_removal || kind == ConversationMessageKind::Rating || is_sms && validation::is_outbound(kind)
 }
 
 fn refused(reason: &str) -> StoredMessage {

@@ -13,7 +13,7 @@ use api_types::{
 };
 use serde_json::json;
 
-use super::{delivery, erasure, rows, states, text_index};
+use super::{blocked_senders, delivery, erasure, removal, rows, states, text_index};
 use crate::{
     Error, Transaction, Value,
     columns::{call_id, signed},
@@ -56,6 +56,10 @@ pub(super) async fn apply(
     let events = Box::pin(insert_messages(tx, tenant, entry, is_replay)).await?;
     for change in &entry.deliveries {
         delivery::apply(tx, tenant, entry.position, change).await?;
+    }
+    blocked_senders::apply(tx, tenant, entry).await?;
+    for removal in &entry.removals {
+        Box::pin(removal::apply(tx, tenant, removal)).await?;
     }
     if !entry.erased.is_empty() {
         Box::pin(erasure::apply(tx, tenant, entry)).await?;

@@ -6,8 +6,9 @@ use api_types::{
     TenantName,
     v1::{
         ApplyConversationUpdates, Conversation, ConversationMessage,
-        ConversationMessageKind as Kind, ConversationUpdate, ConversationUpdateKind,
-        JournalMessage, SyncConversations, SyncConversationsResult, WebhookSubscription,
+        ConversationMessageKind as Kind, ConversationNoteEvent as NoteEvent, ConversationUpdate,
+        ConversationUpdateKind, JournalMessage, SyncConversations, SyncConversationsResult,
+        WebhookSubscription,
     },
 };
 
@@ -134,16 +135,22 @@ impl MessageStore {
         for conversation in &mut changed {
             let messages = messages.remove(&conversation.id).unwrap_or_default();
             conversation.messages = messages.into_values().collect();
-            inboxes.insert(conversation.id, conversation.inbox.clone());
+            let Conversation { id, inbox, queue, started_ms, .. } = conversation;
+            inboxes.insert(*id, (inbox.clone(), queue.clone(), *started_ms));
         }
 
         // The rows of one entry come in any order. A conversation that is gone was just erased.
         routed.sort_by_key(|(arrival, _)| *arrival);
         let mut updates = Vec::new();
-        for (_, update) in routed {
-            if let Some(inbox) = inboxes.get(&update.conversation) {
-                updates.push(ConversationUpdate { inbox: inbox.clone(), ..update });
+        for (_, mut update) in routed {
+            let Some((inbox, queue, started_ms)) = inboxes.get(&update.conversation) else {
+                continue;
+            };
+            update.inbox.clone_from(inbox);
+            if update.number > 1 && update.kind() != ConversationUpdateKind::Reply {
+                (update.queue, update.started_ms) = (queue.clone(), *started_ms);
             }
+            updates.push(update);
         }
         updates.extend(erased.iter().map(|id| ConversationUpdate {
             conversation: parse_id(id),
@@ -166,11 +173,23 @@ fn update(
 ) -> ConversationUpdate {
     let (kind, agent) = match message.kind() {
         Kind::Customer => (ConversationUpdateKind::CustomerMessage, last_replier),
-        Kind::Reply => (ConversationUpdateKind::Reply, message.author.clone()),
-        Kind::CustomerLeft => (ConversationUpdateKind::CustomerLeft, String::new()),
-        Kind::Note | Kind::AutoReply | Kind::Automatic | Kind::Rating | Kind::Unspecified => {
-            (ConversationUpdateKind::Other, String::new())
+        Kind::Reply if message.number == 1 => {
+            (ConversationUpdateKind::Started, message.author.clone())
         }
+        Kind::Reply => (ConversationUpdateKind::Reply, message.author.clone()),
+        Kind::Note if message.event() == NoteEvent::ReplyFailed => {
+            (ConversationUpdateKind::ReplyFailed, last_replier)
+        }
+        Kind::Note if message.event() == NoteEvent::Reopened => {
+            (ConversationUpdateKind::Reopened, message.author.clone())
+        }
+        Kind::CustomerLeft => (ConversationUpdateKind::CustomerLeft, String::new()),
+        Kind::Note
+        | Kind::AutoReply
+        | Kind::Automatic
+        | Kind::Forward
+        | Kind::Rating
+        | Kind::Unspecified => (ConversationUpdateKind::Other, String::new()),
     };
     ConversationUpdate {
         conversation,

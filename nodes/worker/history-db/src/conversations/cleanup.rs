@@ -5,11 +5,11 @@
 //! conversations as expired that a lost message has continued. Each deletion therefore first checks,
 //! under the lock, that no entry follows the database's position.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
     TenantName,
-    v1::{ConversationState, MessageCleanup, MessageJournalEntry},
+    v1::{ConversationMessage, ConversationState, MessageCleanup, MessageJournalEntry},
 };
 use futures::future::try_join_all;
 use prost::Message as _;
@@ -20,6 +20,8 @@ use super::{
     erasure::{CONVERSATIONS_PER_STEP, delete_conversations},
     journal::{Freshness, Lock},
     objects::entry_name,
+    removal,
+    rows::{MessageRow, public_message},
 };
 use crate::{
     Error, Transaction, Value,
@@ -183,8 +185,8 @@ impl MessageStore {
         tx.commit().await.map(|()| true)
     }
 
-    /// Rewrites some entries without the conversations that no longer exist. Returns false if none
-    /// was due. The lock keeps two erasures from restoring each other's messages.
+    /// Rewrites some entries without what has been erased or removed. Returns false if none was
+    /// due. The lock keeps two erasures from restoring each other's messages.
     async fn redact_entries(&self, tenant: TenantName<&str>) -> Result<bool, Error> {
         let sql = format!(
             "SELECT position FROM message_journal_entries WHERE tenant = $1 AND redact_at <= $2
@@ -208,9 +210,16 @@ impl MessageStore {
         let existing: Vec<String> = journal.tx.fetch_each(sql, keys).await?;
         let existing: BTreeSet<u64> = existing.iter().map(|id| parse_id(id)).collect();
 
+        let sql = "SELECT @columns FROM stored_conversation_messages
+            WHERE tenant = $1 AND position = $2";
+        let keys = positions.iter().map(|it| vec![tenant.into(), signed(*it).into()]).collect();
+        let current: Vec<MessageRow> = journal.tx.fetch_each(sql, keys).await?;
+        let current = current.into_iter().map(|row| (row.conversation, public_message(row)));
+        let current = current.map(|(id, message)| ((id, message.number), message)).collect();
+
         let mut rewrites = Vec::new();
         for (position, entry) in positions.iter().zip(entries) {
-            rewrites.push(self.rewrite_entry(tenant, *position, entry, &existing));
+            rewrites.push(self.rewrite_entry(tenant, *position, entry, &existing, &current));
         }
         let outcomes = try_join_all(rewrites).await?;
         for (position, is_clean) in positions.iter().zip(outcomes) {
@@ -229,12 +238,18 @@ impl MessageStore {
         position: u64,
         entry: Option<MessageJournalEntry>,
         existing: &BTreeSet<u64>,
+        current: &BTreeMap<(u64, u32), ConversationMessage>,
     ) -> Result<bool, Error> {
         let Some(mut entry) = entry else { return Ok(true) };
         let count = entry.conversations.len();
         entry.conversations.retain(|stored| existing.contains(&id_of(stored)));
         entry.messages.retain(|stored| existing.contains(&stored.conversation));
-        if entry.conversations.len() < count {
+        let mut is_changed = entry.conversations.len() < count;
+        for stored in &mut entry.messages {
+            let key = (stored.conversation, stored.message.as_ref().map_or(0, |it| it.number));
+            is_changed |= current.get(&key).is_some_and(|it| removal::follow(stored, it));
+        }
+        if is_changed {
             self.objects.write(tenant, entry_name(position), entry.encode_to_vec()).await?;
         }
         self.objects.delete_old_versions(tenant, entry_name(position)).await

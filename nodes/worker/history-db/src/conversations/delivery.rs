@@ -1,7 +1,7 @@
 //! The delivery states of replies, the outbox of e-mail inboxes, and their mailbox cursors.
 //!
 //! ```text
-//! queued <──> sending ──> sent ──> delivered
+//! queued <──> sending ──> sent ──> delivered ──> read
 //!                │          └────> failed
 //!                └──> unknown
 //! ```
@@ -14,14 +14,15 @@ use std::collections::HashMap;
 use api_types::{
     TenantName,
     v1::{
-        Conversation, ConversationMessage, ConversationMessageKind, DeliveryChange, JournalMessage,
-        MailboxCursor, MessageDeliveryState as State, MessageJournalEntry,
+        Conversation, ConversationMessage, ConversationMessageKind, DeliveryChange, InboxType,
+        JournalMessage, MailboxCursor, MessageDeliveryState as State,
     },
 };
 use futures::future::BoxFuture;
 
 use super::{
     MessageStore,
+    append::plan_deliveries,
     email_threads::{ReplyId, reply_id_left},
     journal::{ATTEMPTS_MAX, Freshness, Lock, keeps_rewinding},
     rows::{MESSAGE_RANGE, MessageRow, public_message, range_params, value_of},
@@ -51,6 +52,11 @@ const DUE: &str = "FROM email_outbox o
         AND NOT EXISTS (SELECT 1 FROM email_outbox e WHERE e.conversation_id = o.conversation_id
             AND e.number < o.number AND NOT e.is_sending LIMIT 1 OFFSET 0)";
 
+/// True for the reply `o` if it is an acknowledgement for which no agent's reply waits. Those go last.
+const IS_ONLY_ACKNOWLEDGED: &str = "NOT EXISTS (SELECT 1 FROM stored_conversation_messages m
+    WHERE m.conversation_id = o.conversation_id AND m.number >= o.number
+        AND m.kind IN ('reply', 'forward') LIMIT 1 OFFSET 0)";
+
 sql_row! {
     struct ReplyKey { conversation: u64 as Hex = "conversation_id", number: u32 }
 
@@ -62,7 +68,7 @@ sql_row! {
 /// A reply by e-mail that its claimant may send once.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClaimedReply {
-    /// The reply's conversation, without messages. Its customer's address is the only recipient.
+    /// The reply's conversation, without messages. Its customer is the recipient, unless the reply has its own.
     pub conversation: Conversation,
     /// The reply, with the contents of its attachments.
     pub reply: ConversationMessage,
@@ -70,6 +76,8 @@ pub struct ClaimedReply {
     pub id_left: String,
     /// The customer's messages and the replies that precede it, oldest first.
     pub earlier: Vec<ConversationMessage>,
+    /// The message that a forward contains, with the contents of its attachments.
+    pub forwarded: Option<ConversationMessage>,
 }
 
 impl MessageStore {
@@ -119,13 +127,31 @@ impl MessageStore {
             for _ in 0..ATTEMPTS_MAX {
                 let mut journal = self.begin(tenant, Lock::Messages).await?;
                 let deliveries = forward_changes(&mut journal.tx, tenant, &changes).await?;
-                let entry = MessageJournalEntry { deliveries, ..MessageJournalEntry::default() };
+                let entry = plan_deliveries(&mut journal, deliveries).await?;
                 if self.commit(journal, entry).await? {
                     return Ok(());
                 }
             }
             Err(keeps_rewinding())
         })
+    }
+
+    /// Records what the connector of an API inbox reports about a reply.
+    pub(super) async fn report_delivery(
+        &self,
+        tenant: TenantName<&str>,
+        change: DeliveryChange,
+    ) -> Result<(), Error> {
+        self.ensure_current(tenant, 0, Freshness::Current).await?;
+        let conversation = self.stored_conversation(tenant, change.conversation).await?;
+        let stored = self.message(tenant, change.conversation, change.number).await?;
+        let is_reply = |it: ConversationMessage| it.kind() == ConversationMessageKind::Reply;
+        if conversation.is_none_or(|it| it.inbox_type() != InboxType::Api)
+            || !stored.and_then(|it| it.message).is_some_and(is_reply)
+        {
+            return Err(Error::InvalidRequest("that is not a reply in an API inbox".into()));
+        }
+        self.finish_reply(tenant, change).await
     }
 
     /// Returns the reply that has this `Message-ID`, if it is one of the tenant's.
@@ -155,7 +181,7 @@ impl MessageStore {
         let mut journal = self.begin(tenant, Lock::TenantUnchecked).await?;
         let replies: Vec<ReplyState> = journal.tx.fetch_all(&sql, &[tenant.into()]).await?;
         let changes = replies.iter().map(|it| it.key.change(it.state(), &it.delivery_error));
-        let entry = MessageJournalEntry { deliveries: changes.collect(), ..Default::default() };
+        let entry = plan_deliveries(&mut journal, changes.collect()).await?;
         self.commit(journal, entry).await.map(|_| true)
     }
 
@@ -197,7 +223,8 @@ impl MessageStore {
         limit: usize,
     ) -> Result<Option<Vec<ClaimedReply>>, Error> {
         let params = [tenant.into(), inbox.into(), Value::Time(system_time_ms())];
-        let sql = format!("SELECT @columns {DUE} ORDER BY due_at LIMIT {limit}");
+        let sql =
+            format!("SELECT @columns {DUE} ORDER BY {IS_ONLY_ACKNOWLEDGED}, due_at LIMIT {limit}");
         let (mut replies, mut changes) = (Vec::new(), Vec::new());
         for key in self.db.fetch_all::<ReplyKey>(&sql, &params).await? {
             let reply = Box::pin(self.read_reply(tenant, &key)).await?;
@@ -218,7 +245,7 @@ impl MessageStore {
         });
         deliveries.extend(unfinished.iter().map(|key| key.change(State::Unknown, INTERRUPTED)));
 
-        let entry = MessageJournalEntry { deliveries, ..MessageJournalEntry::default() };
+        let entry = plan_deliveries(&mut journal, deliveries).await?;
         Ok(self.commit(journal, entry).await?.then_some(replies))
     }
 
@@ -229,17 +256,14 @@ impl MessageStore {
         key: &ReplyKey,
     ) -> Result<Option<ClaimedReply>, Error> {
         let conversation = self.headers(tenant, None, &[key.conversation]).await?.pop();
-        let stored = self.message(tenant, key.conversation, key.number).await?;
-        let (Some(conversation), Some(JournalMessage { message: Some(mut reply), objects, .. })) =
-            (conversation, stored)
-        else {
-            return Ok(None);
-        };
-        for (file, object) in reply.attachments.iter_mut().zip(&objects) {
-            let Some(data) = self.objects.read_attachment(tenant, object).await? else {
+        let reply = self.message_with_files(tenant, key.conversation, key.number).await?;
+        let (Some(conversation), Some(reply)) = (conversation, reply) else { return Ok(None) };
+        let mut forwarded = None;
+        if reply.kind() == ConversationMessageKind::Forward {
+            forwarded = self.message_with_files(tenant, key.conversation, reply.refers_to).await?;
+            if forwarded.is_none() {
                 return Ok(None);
-            };
-            file.data = data;
+            }
         }
 
         let [customer, answer] =
@@ -253,7 +277,31 @@ impl MessageStore {
         let earlier: Vec<MessageRow> = self.db.fetch_all(&sql, &params).await?;
         let earlier = earlier.into_iter().rev().map(public_message).collect();
         let id_left = reply_id_left(key.conversation, &reply);
-        Ok(Some(ClaimedReply { conversation, reply, id_left, earlier }))
+        Ok(Some(ClaimedReply { conversation, reply, id_left, earlier, forwarded }))
+    }
+
+    /// Returns a message with the contents of its attachments, unless any of that is missing.
+    async fn message_with_files(
+        &self,
+        tenant: TenantName<&str>,
+        conversation: u64,
+        number: u32,
+    ) -> Result<Option<ConversationMessage>, Error> {
+        let stored = self.message(tenant, conversation, number).await?;
+        let Some(JournalMessage { message: Some(mut message), objects, .. }) = stored else {
+            return Ok(None);
+        };
+        for (file, object) in message.attachments.iter_mut().zip(&objects) {
+            if file.removed {
+                continue;
+            }
+            let Some(data) = self.objects.read_attachment(tenant, object).await? else {
+                return Ok(None);
+            };
+            file.data = data;
+        }
+        message.attachments.retain(|file| !file.removed);
+        Ok(Some(message))
     }
 }
 
@@ -270,7 +318,7 @@ impl ReplyKey {
             number: self.number,
             state: state.into(),
             error: error.to_owned(),
-            retry_at_ms: 0,
+            ..DeliveryChange::default()
         }
     }
 }
@@ -321,14 +369,14 @@ pub(super) async fn apply(
 }
 
 /// Makes all unsent e-mails `unknown`, because the journal has lost the entries that may claim them.
+/// The hub's next task journals that, as it does for text messages.
 pub(super) async fn give_up_unsent(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
-    position: u64,
 ) -> Result<(), Error> {
     let sql = "SELECT @columns FROM email_outbox WHERE tenant = $1";
     for key in tx.fetch_all::<ReplyKey>(sql, &[tenant.into()]).await? {
-        apply(tx, tenant, position, &key.change(State::Unknown, JOURNAL_GAP)).await?;
+        apply(tx, tenant, NOT_JOURNALLED, &key.change(State::Unknown, JOURNAL_GAP)).await?;
     }
     Ok(())
 }

@@ -8,7 +8,8 @@ use std::{collections::BTreeSet, time::Duration};
 use api_types::{
     TenantName,
     v1::{
-        CustomerAddresses, EraseConversations, ErasedCall, ErasedConversations, MessageJournalEntry,
+        CustomerAddresses, EraseConversations, ErasedCall, ErasedConversations,
+        JournalConversation, MessageJournalEntry,
     },
 };
 use tokio::time::timeout;
@@ -17,6 +18,7 @@ use super::{
     MessageStore, cleanup,
     customers::{CustomerKey, id_of},
     journal::{ATTEMPTS_MAX, Freshness, Lock, keeps_rewinding},
+    rows::ConversationRow,
 };
 use crate::{
     Error, Transaction, Value,
@@ -85,7 +87,8 @@ impl MessageStore {
         // has only typed the address is erased, but must not lead to that somebody's others.
         let mut found = Vec::new();
         for id in &request.conversations {
-            found.extend(self.stored_conversation(tenant, *id).await?.map(|it| (true, it)));
+            let stored = self.stored_conversation(tenant, *id).await?;
+            found.extend(stored.map(|it| (!request.is_exact, it)));
         }
 
         let (mut ids, mut seen, mut keys) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
@@ -159,6 +162,7 @@ pub(super) async fn apply(
         hex_id_list(&entry.erased)
     );
     tx.execute(&sql, &[tenant.into(), Value::Time(0)]).await?;
+    erase_sms_texts(tx, tenant, &entry.erased).await?;
     delete_conversations(tx, tenant, &entry.erased).await?;
 
     let ids: Vec<String> = entry.erased.iter().map(|id| call_id(*id)).collect();
@@ -173,6 +177,26 @@ pub(super) async fn apply(
     tx.insert("erased_conversations", rows, "ON CONFLICT DO NOTHING").await?;
     erased_calls::request_vacuum(tx, tenant).await?;
     webhook_outbox::erase_calls(tx, tenant, &ids).await.map(drop)
+}
+
+/// The SMS log has a copy of each message. The erasure of a single conversation does not search it.
+async fn erase_sms_texts(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    ids: &[u64],
+) -> Result<(), Error> {
+    let sql = format!(
+        "SELECT @columns FROM stored_conversations WHERE conversation_id IN {} AND inbox_type = 'sms'",
+        hex_id_list(ids)
+    );
+    for row in tx.fetch_all::<ConversationRow>(&sql, &[]).await? {
+        let header = JournalConversation::from(row).conversation.unwrap_or_default();
+        let sql = "SELECT text FROM stored_conversation_messages WHERE conversation_id = $1";
+        let texts: Vec<String> = tx.fetch_all(sql, &[call_id(header.id).into()]).await?;
+        let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
+        crate::sms::conversations::erase_texts(tx, tenant, &header, &texts).await?;
+    }
+    Ok(())
 }
 
 /// Deletes a tenant's conversations with all of their rows except the fingerprints, and queues the

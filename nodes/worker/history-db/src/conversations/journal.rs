@@ -210,7 +210,9 @@ impl MessageStore {
         Box::pin(apply::apply(&mut journal.tx, journal.tenant, &entry, false)).await?;
         journal.position = entry.position;
         journal.save_position().await?;
-        entry.deliveries.iter_mut().for_each(|change| change.error.clear());
+        for change in &mut entry.deliveries {
+            (change.error, change.server_id) = Default::default();
+        }
 
         // A cancelled task must not stop between the entry and the commit.
         let store = self.clone();
@@ -257,7 +259,7 @@ impl MessageStore {
                 self.checks.record_head(tenant, u64::MAX);
                 for entry in entries {
                     Box::pin(apply::apply(&mut journal.tx, tenant, &entry, true)).await?;
-                    has_erased |= !entry.erased.is_empty();
+                    has_erased |= !entry.erased.is_empty() || !entry.removals.is_empty();
                     journal.position = entry.position;
                     journal.fingerprint_key = entry.fingerprint_key;
                     replayed += 1;
@@ -320,7 +322,7 @@ impl MessageStore {
             "the history database lacks messages that the message journal does not have either; \
              restore a newer backup of the database if you have one"
         );
-        delivery::give_up_unsent(&mut journal.tx, tenant, resumed).await?;
+        delivery::give_up_unsent(&mut journal.tx, tenant).await?;
         journal.position = resumed - 1;
         if next.is_some() {
             journal.save_position().await?;

@@ -85,6 +85,7 @@ impl MessageStore {
         }
         let stored = self.message(tenant, conversation, number).await?.unwrap_or_default();
         let file = stored.message.unwrap_or_default().attachments.into_iter().nth(index as usize);
+        let file = file.filter(|file| !file.removed);
         let Some((file, object)) = file.zip(stored.objects.get(index as usize)) else {
             return Ok(None);
         };
@@ -139,6 +140,10 @@ pub(super) fn is_visible(
     let mut by_queue = format!("s.agent || '' IS NULL AND s.queue || '' IN {queues}");
     if !visible.unit_queues.is_empty() {
         by_queue += &format!(" OR s.queue || '' IN {}", statement.bind_list(&visible.unit_queues));
+    }
+    if !visible.pickable_queues.is_empty() {
+        let queues = statement.bind_list(&visible.pickable_queues);
+        by_queue += &format!(" OR s.state || '' = 'queued' AND s.queue || '' IN {queues}");
     }
     if let Some(hidden) = &visible.all_except {
         let queues = statement.bind_list(&hidden.queues);

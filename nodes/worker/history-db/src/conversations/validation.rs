@@ -4,6 +4,7 @@
 //! accepted by its server, so it is cut instead, and gets a notice.
 
 use api_types::{
+    card_data,
     message_limits::{
         ATTACHMENT_BYTES_MAX, ATTACHMENTS_MAX, EMAIL_HTML_BYTES_MAX, EMAIL_TEXT_BYTES_MAX,
         TEXT_BYTES_MAX,
@@ -19,14 +20,16 @@ use crate::{columns::stored_name, value::without_nul};
 /// The most items of each list of an e-mail's headers, and the most notices.
 const LIST_ITEMS_MAX: usize = 100;
 
+const CARD_DATA_MASKED: &str = "Card data has been masked.";
+
 /// Returns true for a message that the customer's side has sent.
 pub(super) const fn is_inbound(kind: Kind) -> bool {
     matches!(kind, Kind::Customer | Kind::Automatic | Kind::CustomerLeft | Kind::Rating)
 }
 
-/// Returns true for a message that is sent to the customer.
+/// Returns true for a message that leaves the centre.
 pub(super) const fn is_outbound(kind: Kind) -> bool {
-    matches!(kind, Kind::Reply | Kind::AutoReply)
+    matches!(kind, Kind::Reply | Kind::AutoReply | Kind::Forward)
 }
 
 /// Returns an address in the form by which it is compared.
@@ -41,6 +44,8 @@ pub(super) fn normalise(new: &mut NewMessage) -> Result<(), String> {
     let customer = new.customer.get_or_insert_default();
     let kind = message.kind();
     normalise_customer(customer, inbox_type);
+    // Whoever types an address has not shown that they serve its owner.
+    customer.verified &= is_inbound(kind);
     new.inbox = stored_name(&new.inbox);
     new.queue = stored_name(&new.queue);
 
@@ -49,7 +54,8 @@ pub(super) fn normalise(new: &mut NewMessage) -> Result<(), String> {
     }
     let names_sender = !new.inbox.is_empty() && !customer.address.is_empty();
     let can_start = inbox_type != InboxType::Unspecified && channel != Channel::Voice;
-    if new.conversation == 0 && !(is_inbound(kind) && names_sender && can_start) {
+    let may_be_first = is_inbound(kind) || kind == Kind::Reply;
+    if new.conversation == 0 && !(may_be_first && names_sender && can_start) {
         return Err("the message needs a conversation, or an inbox and a sender".to_owned());
     }
     if kind == Kind::Rating && !(1..=5).contains(&message.rating) {
@@ -64,12 +70,28 @@ pub(super) fn normalise(new: &mut NewMessage) -> Result<(), String> {
     }
     let notices = problems.iter().map(|it| format!("Part of the message is missing: {it}."));
     message.notices.extend(notices);
+    if new.masks_card_data && mask_card_data(message) | card_data::mask_text(&mut customer.name) {
+        message.notices.push(CARD_DATA_MASKED.to_owned());
+    }
 
     if let Some(acknowledgement) = &mut new.acknowledgement {
         acknowledgement.attachments.clear();
         cut(acknowledgement, TEXT_BYTES_MAX);
     }
     Ok(())
+}
+
+/// Returns true if the message had any.
+fn mask_card_data(message: &mut ConversationMessage) -> bool {
+    let mut texts = vec![&mut message.text, &mut message.delivery_error];
+    texts.extend(&mut message.notices);
+    texts.extend(message.attachments.iter_mut().map(|file| &mut file.name));
+    let mut has_any = false;
+    if let Some(EmailDetails { subject, quoted_text, html, .. }) = &mut message.email {
+        texts.extend([subject, quoted_text]);
+        has_any = card_data::mask_html(html);
+    }
+    texts.into_iter().fold(has_any, |has_any, text| card_data::mask_text(text) || has_any)
 }
 
 /// Adds the values of a later message to what is known about a customer. Known addresses stay, so

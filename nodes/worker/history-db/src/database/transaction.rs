@@ -52,6 +52,11 @@ impl Transaction {
         self.schema_version >= migrations::JOURNAL_SCHEMA
     }
 
+    /// Returns true if every worker knows the events of conversations, and the purposes of messages.
+    pub(crate) const fn has_conversation_turns(&self) -> bool {
+        self.schema_version >= migrations::CONVERSATION_TURN_SCHEMA
+    }
+
     /// Lets PostgreSQL reuse the plans of the following statements, which must find their rows by key.
     pub(crate) fn with_cached_plans(mut self) -> Self {
         self.connection.planning = Planning::Cached;

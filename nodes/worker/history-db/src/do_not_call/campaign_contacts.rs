@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use api_types::TenantName;
+use api_types::{TenantName, v1::ContactPurpose};
 
 use crate::columns::number_key;
 use crate::{Database, Error, Transaction};
@@ -106,6 +106,7 @@ pub(crate) async fn messages_to_listed_contacts(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
     positions: &[i64],
+    purpose: ContactPurpose,
 ) -> Result<HashSet<i64>, Error> {
     let sql = "SELECT @columns FROM sms_messages m CROSS JOIN stored_campaign_attempts a
             CROSS JOIN stored_campaign_contacts c
@@ -114,7 +115,7 @@ pub(crate) async fn messages_to_listed_contacts(
     let keys = positions.iter().map(|position| vec![(*position).into()]).collect();
     let rows: Vec<CampaignMessage> = tx.fetch_each(sql, keys).await?;
     let numbers: Vec<&str> = rows.iter().flat_map(|row| &row.numbers).map(String::as_str).collect();
-    let listed = super::listed_among(tx, tenant, &numbers).await?;
+    let listed = super::scopes::blocked_among(tx, tenant, &numbers, purpose).await?;
     let blocked = rows.iter().filter(|row| row.numbers.iter().any(|it| listed.contains(it)));
     Ok(blocked.map(|row| row.position).collect())
 }

@@ -3,20 +3,23 @@
 //! A registry's change list deletes numbers, but must never lift a person's own opt-out. An entry
 //! therefore keeps the source `registry` only as long as nothing else has asked for it.
 
-use std::collections::{BTreeSet, HashSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeSet, HashMap, HashSet},
+};
 
 use api_types::{
     TenantName,
     v1::{DoNotCallEntry, RemoveRegistryNumbersReply, journal_total},
 };
 
+use super::scopes::{sources, strength};
 use crate::{Error, Transaction, Value, columns, do_not_call};
 
 /// The source of an entry that only a registry has asked for.
 pub(crate) const SOURCE: &str = "registry";
 
-/// Replaces the registry's entries for these numbers with the entries of other sources, and returns
-/// how many it replaced.
+/// Replaces the entries for these numbers that have a weaker source, and returns how many it replaced.
 pub(crate) async fn replace_entries(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
@@ -25,8 +28,11 @@ pub(crate) async fn replace_entries(
     let mut others = entries.to_vec();
     others.retain(|entry| entry.source != SOURCE);
     let numbers: Vec<&str> = others.iter().map(|entry| entry.number.as_str()).collect();
-    let mut replaceable = entries_among(tx, tenant, &numbers).await?;
-    others.retain(|entry| replaceable.remove(&entry.number));
+    let mut listed = HashMap::<_, _>::from_iter(sources(tx, tenant, &numbers).await?);
+    others.sort_by_key(|entry| Reverse(strength(&entry.source)));
+    others.retain(|entry| {
+        listed.remove(&entry.number).is_some_and(|it| strength(&it) < strength(&entry.source))
+    });
 
     for entry in &others {
         let sql =

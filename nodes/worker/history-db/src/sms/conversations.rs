@@ -3,7 +3,7 @@
 use api_types::{
     TenantName,
     sms::{count_segments, recipient_problem},
-    v1::MessageDeliveryState,
+    v1::{Conversation, ErasedCall, MessageDeliveryState},
 };
 
 use super::{SmsScope, SmsTransaction, inbound::CONVERSATION_MS, outbox::LIFETIME_MS};
@@ -19,6 +19,9 @@ pub(super) const IS_NEXT_IN_CONVERSATION: &str = "(due.conversation_id IS NULL O
     WHERE earlier.tenant = due.tenant AND earlier.conversation_id = due.conversation_id
         AND earlier.conversation_message < due.conversation_message
         AND earlier.state || '' IN ('queued', 'sending')))";
+
+/// How far the time of a message in the SMS log may be from that in its conversation.
+const LOG_LEAD_MS: u64 = 600_000;
 
 /// A reply in a conversation of an SMS inbox.
 #[derive(Debug, Clone, Copy)]
@@ -57,7 +60,7 @@ pub(crate) async fn check_reply(
         return Ok(Some(problem));
     }
     let opted_out = "the customer is on the do-not-call list, so no SMS may be sent to them";
-    Ok(do_not_call::contains(tx, tenant, number).await?.then(|| opted_out.to_owned()))
+    Ok((!do_not_call::scopes::may_reply(tx, tenant, number).await?).then(|| opted_out.to_owned()))
 }
 
 /// Adds a reply to the outbox, unless it is there. After a rewind, the journal of submissions keeps
@@ -68,12 +71,17 @@ pub(crate) async fn queue_reply(
     reply: &SmsReply<'_>,
 ) -> Result<(), Error> {
     let SmsReply { conversation, number, sent_ms, .. } = *reply;
+    let sql = "SELECT local_number FROM sms_messages WHERE tenant = $1 AND number = $2
+        AND provider || '' = $3 AND direction = 'inbound' ORDER BY created_at DESC LIMIT 1";
+    let key = [tenant.into(), columns::name(reply.to), columns::name(reply.provider)];
+    let written_to = tx.fetch_all::<Option<String>>(sql, &key).await?.pop().flatten();
     let row = vec![
         ("tenant", tenant.into()),
         ("message_id", columns::call_id(random_id()?).into()),
         ("direction", "outbound".into()),
         ("state", "queued".into()),
         ("number", columns::name(reply.to)),
+        ("local_number", written_to.into()),
         ("text", columns::text(reply.text)),
         ("provider", columns::name(reply.provider)),
         ("segments", i64::from(count_segments(reply.text).unwrap_or(1)).into()),
@@ -87,6 +95,29 @@ pub(crate) async fn queue_reply(
         ("expires_at", Value::Time(sent_ms.saturating_add(LIFETIME_MS))),
     ];
     tx.insert("sms_messages", vec![row], "ON CONFLICT DO NOTHING").await
+}
+
+/// Erases the copies that the SMS log has of some messages of a conversation.
+pub(crate) async fn erase_texts(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    conversation: &Conversation,
+    texts: &[&str],
+) -> Result<(), Error> {
+    sql_row! { struct Logged { id: u64 as Hex = "message_id", text: String as OrDefault } }
+
+    let number = conversation.customer.as_ref().map_or("", |customer| &customer.address);
+    let sql = "SELECT @columns FROM sms_messages WHERE tenant = $1 AND number = $2
+        AND created_at BETWEEN $3 AND $4";
+    let [from, until] = [
+        conversation.started_ms.saturating_sub(LOG_LEAD_MS),
+        conversation.updated_ms + LOG_LEAD_MS,
+    ];
+    let params = [tenant.into(), columns::name(number), Value::Time(from), Value::Time(until)];
+    let logged = tx.fetch_all::<Logged>(sql, &params).await?.into_iter();
+    let copies = logged.filter(|it| !it.text.is_empty() && texts.contains(&it.text.as_str()));
+    let erased = |it: Logged| ErasedCall { call: it.id, variables: true, ..ErasedCall::default() };
+    super::cleanup::erase(tx, tenant, &Vec::from_iter(copies.map(erased))).await
 }
 
 /// Copies the states of replies to their conversations. `column` is a unique key of `sms_messages`,

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use api_types::{
     sms::{RecipientError, count_segments, recipient_problem, render},
-    v1::{SmsPoll, SmsProvider, SmsProviderConfig, SmsStatus},
+    v1::{ContactPurpose, SmsPoll, SmsProvider, SmsProviderConfig, SmsStatus},
 };
 
 use super::{
@@ -181,6 +181,13 @@ impl SmsTransaction<'_> {
                         Value::Time(self.now_ms),
                     ];
                     self.tx.execute(sql, &params).await?;
+                    if template.purpose() == ContactPurpose::Service
+                        && self.tx.has_conversation_turns()
+                    {
+                        let sql = "UPDATE sms_messages SET purpose = 'service'
+                            WHERE position = $1 AND attempt_id IS NULL";
+                        self.tx.execute(sql, &params[..1]).await?;
+                    }
                 }
                 Err(error) => self.set_state(row.position, "failed", &error).await?,
             }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use api_types::{
     TenantName,
     sms::recipient_problem,
-    v1::{Record, SmsEnqueue, SmsMessage, journal_total, record::Kind},
+    v1::{ContactPurpose, Record, SmsEnqueue, SmsMessage, journal_total, record::Kind},
 };
 
 use super::{SmsScope, message_columns, optional_id};
@@ -43,6 +43,8 @@ pub struct NewSms {
     /// The message fails if it is still unsent at this time, such as the end of the calling hours. It
     /// never waits longer than a day, which is also the meaning of 0.
     pub expires_ms: u64,
+    /// The campaign's purpose. Any other message gets that of its template.
+    pub purpose: ContactPurpose,
 }
 
 /// Queues messages. The transaction must hold their tenants' locks. A message that equals an earlier
@@ -60,7 +62,7 @@ pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Er
             0 => latest_ms,
             expires_ms => expires_ms.min(latest_ms),
         };
-        rows.push(vec![
+        let mut row = vec![
             ("tenant", message.tenant.as_ref().into()),
             ("message_id", columns::call_id(random_id()?).into()),
             ("direction", "outbound".into()),
@@ -76,7 +78,12 @@ pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Er
             ("created_at", Value::Time(*created_ms)),
             ("updated_at", Value::Time(*created_ms)),
             ("expires_at", Value::Time(expires_ms)),
-        ]);
+        ];
+        if tx.has_conversation_turns() {
+            let is_service = message.purpose == ContactPurpose::Service;
+            row.push(("purpose", is_service.then(|| message.purpose.word()).into()));
+        }
+        rows.push(row);
     }
     tx.insert("sms_messages", rows, "ON CONFLICT DO NOTHING").await
 }
@@ -154,7 +161,9 @@ async fn insert(
     if let Some(problem) = recipient_problem(&message.number) {
         return Ok(Err(problem.to_owned()));
     }
-    if do_not_call::contains(tx, tenant, &message.number).await? {
+    let number = [message.number.as_str()];
+    let purpose = request.purpose();
+    if !do_not_call::scopes::blocked_among(tx, tenant, &number, purpose).await?.is_empty() {
         return Ok(Err("the recipient is on the do-not-call list".to_owned()));
     }
     let sql = "SELECT COUNT(*) FROM sms_messages WHERE tenant = $1 AND state = 'queued'";
@@ -162,7 +171,7 @@ async fn insert(
         return Ok(Err(format!("{QUEUED_MAX} messages are waiting; see `cordctl sms providers`")));
     }
 
-    let values = vec![
+    let mut values = vec![
         ("tenant", tenant.into()),
         ("message_id", columns::call_id(message.id).into()),
         ("direction", "outbound".into()),
@@ -181,6 +190,9 @@ async fn insert(
         ("due_at", Value::Time(now_ms)),
         ("expires_at", Value::Time(now_ms.saturating_add(LIFETIME_MS))),
     ];
+    if purpose == ContactPurpose::Service && tx.has_conversation_turns() {
+        values.push(("purpose", purpose.word().into()));
+    }
     tx.count(tenant, journal_total::Kind::QueuedSms, "", 1);
     let suffix = format!("RETURNING {selected}");
     row::only(tx.insert_returning("sms_messages", vec![values], &suffix).await?).map(Ok)

@@ -1,12 +1,18 @@
 //! The transactions of a session, which is the one worker task that may use a provider.
 
+use std::collections::HashMap;
+
 use api_types::sms::RecipientError;
+use api_types::v1::ContactPurpose;
 
 use super::{
     SmsScope, SmsTransaction, conversations::IS_NEXT_IN_CONVERSATION, opt_outs::passes_do_not_call,
     receipts::normalise_id, replay,
 };
-use crate::{Database, Error, Value, columns, do_not_call};
+use crate::{
+    Database, Error, Value, columns,
+    do_not_call::{campaign_contacts::messages_to_listed_contacts, scopes},
+};
 
 /// How long a session keeps its provider without renewing its lease.
 pub(super) const LEASE_MS: u64 = 15_000;
@@ -23,6 +29,9 @@ pub struct Session {
     pub revision: u64,
     pub(super) id: i64,
 }
+
+/// What a message is for: `reply`, `service`, or NULL for marketing.
+const PURPOSE: &str = "CASE WHEN conversation_id IS NULL THEN purpose ELSE 'reply' END";
 
 /// The state of a session's connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +54,8 @@ sql_row! {
         pub id: String = "message_id",
         /// The recipient in E.164 format.
         pub number: String as OrDefault,
+        /// For an agent's reply, the number to which the customer wrote.
+        pub local_number: String as OrDefault,
         /// The text.
         pub text: String as OrDefault,
         /// The number of segments.
@@ -85,6 +96,7 @@ sql_row! {
         message: ClaimedSms,
         expires_ms: u64 as OrDefault<Time> = "expires_at",
         intent: String as OrDefault = COMPUTED,
+        purpose: String as OrDefault = COMPUTED,
     }
 
     struct WantedSession {
@@ -181,8 +193,9 @@ impl SmsTransaction<'_> {
             true => ("intent", IS_NEXT_IN_CONVERSATION),
             false => ("''", "TRUE"),
         };
+        let purpose = if self.tx.has_conversation_turns() { PURPOSE } else { "''" };
         let sql = format!(
-            "SELECT @columns, {intent} AS intent FROM (
+            "SELECT @columns, {intent} AS intent, {purpose} AS purpose FROM (
                 SELECT * FROM sms_messages
                 WHERE tenant = $1 AND state = 'queued' AND provider = $2 AND due_at <= $3
                 ORDER BY due_at LIMIT 1000) AS due
@@ -191,26 +204,15 @@ impl SmsTransaction<'_> {
         );
         let params = [self.tenant(), session.provider.as_str().into(), Value::Time(self.now_ms)];
         let rows: Vec<DueSms> = self.tx.fetch_all(&sql, &params).await?;
-        let numbers: Vec<&str> = rows.iter().map(|row| row.message.number.as_str()).collect();
         let tenant = self.scope.tenant.as_ref();
-        let listed = do_not_call::listed_among(&mut self.tx, tenant, &numbers).await?;
         let positions: Vec<i64> = rows.iter().map(|row| row.message.position).collect();
         let submitted = replay::submitted_among(&mut self.tx, tenant, &positions).await?;
-        let to_listed_contacts = do_not_call::campaign_contacts::messages_to_listed_contacts(
-            &mut self.tx,
-            tenant,
-            &positions,
-        )
-        .await?;
+        let blocked = self.blocked_among(&rows).await?;
         let mut claimed = Vec::new();
-        for DueSms { message, expires_ms, intent } in rows {
+        for DueSms { message, expires_ms, .. } in rows {
             if submitted.contains(&message.position) {
                 self.set_state(message.position, "unknown", replay::MAY_HAVE_BEEN_SENT).await?;
-            } else if listed.contains(&message.number) && !passes_do_not_call(&intent) {
-                let reason = "the recipient is on the do-not-call list";
-                self.set_state(message.position, "blocked", reason).await?;
-            } else if to_listed_contacts.contains(&message.position) {
-                let reason = "another number of the contact is on the do-not-call list";
+            } else if let Some(reason) = blocked.get(&message.position) {
                 self.set_state(message.position, "blocked", reason).await?;
             } else if expires_ms <= self.now_ms {
                 self.set_state(message.position, "failed", EXPIRED).await?;
@@ -229,6 +231,38 @@ impl SmsTransaction<'_> {
             self.tx.execute(&sql, &[session.id.into(), Value::Time(self.now_ms)]).await?;
         }
         Ok(claimed)
+    }
+
+    /// Returns why the do-not-call list stops each of the messages that it stops, by position.
+    async fn blocked_among(&mut self, due: &[DueSms]) -> Result<HashMap<i64, &'static str>, Error> {
+        const LISTED: &str = "the recipient is on the do-not-call list";
+        let tx = &mut self.tx;
+        let tenant = self.scope.tenant.as_ref();
+        let mut blocked = HashMap::new();
+        for (word, purpose) in
+            [("", ContactPurpose::Marketing), ("service", ContactPurpose::Service)]
+        {
+            let rows: Vec<_> = due.iter().filter(|row| row.purpose == word).collect();
+            let positions: Vec<i64> = rows.iter().map(|row| row.message.position).collect();
+            for position in messages_to_listed_contacts(tx, tenant, &positions, purpose).await? {
+                blocked
+                    .insert(position, "another number of the contact is on the do-not-call list");
+            }
+
+            let numbers: Vec<&str> = rows.iter().map(|row| row.message.number.as_str()).collect();
+            let listed = scopes::blocked_among(tx, tenant, &numbers, purpose).await?;
+            for DueSms { message, intent, .. } in rows {
+                if listed.contains(&message.number) && !passes_do_not_call(intent) {
+                    blocked.insert(message.position, LISTED);
+                }
+            }
+        }
+        for DueSms { message, .. } in due.iter().filter(|row| row.purpose == "reply") {
+            if !scopes::may_reply(tx, tenant, &message.number).await? {
+                blocked.insert(message.position, LISTED);
+            }
+        }
+        Ok(blocked)
     }
 
     async fn record_outcome(

@@ -30,7 +30,7 @@ fn provider() -> SmsProvider {
 async fn poll(db: &Database, scope: &SmsScope, now_ms: u64) -> (SmsStatus, Vec<Session>) {
     let config =
         SmsProviderConfig { document: Some(provider()), revision: 1, error: String::new() };
-    let template = SmsTemplate { name: "hello".into(), text: "Hello {name}".into() };
+    let template = SmsTemplate { purpose: 0, name: "hello".into(), text: "Hello {name}".into() };
     let poll = SmsPoll { providers: vec![config], templates: vec![template] };
     db.poll_sms(scope, &poll, now_ms).await.expect("the poll runs")
 }
@@ -80,7 +80,8 @@ impl Outbox {
             provider: "carrier".into(),
             ..fields
         };
-        let request = SmsEnqueue { message: Some(message), idempotency_key: key.into() };
+        let request =
+            SmsEnqueue { purpose: 0, message: Some(message), idempotency_key: key.into() };
         self.db.send_sms(&self.scope, &request, NOW).await.expect("the database works")
     }
 

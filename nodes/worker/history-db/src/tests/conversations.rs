@@ -2,6 +2,7 @@
 
 mod deletion;
 mod email;
+mod events;
 mod query_plans;
 mod rewinds;
 mod search;

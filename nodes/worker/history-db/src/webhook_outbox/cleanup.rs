@@ -239,3 +239,29 @@ async fn delete_batch(
     let limit = BATCH_ROWS as u64;
     Ok(transaction.delete_some("webhook_deliveries", selection, params, limit).await? == limit)
 }
+
+/// Blanks the text and the attachments in the events of one message of a conversation.
+pub(crate) async fn erase_message(
+    transaction: &mut Transaction,
+    tenant: TenantName<&str>,
+    conversation_id: &str,
+    number: u32,
+) -> Result<(), Error> {
+    sql_row! { struct Delivery { delivery_id: i64, body: String } }
+
+    for webhook in lock_webhooks_of(transaction, tenant).await? {
+        let sql = "SELECT @columns FROM webhook_deliveries WHERE ordering_key = $1";
+        let key = [webhook.ordering_key(conversation_id).into()];
+        for Delivery { delivery_id, body } in transaction.fetch_all(sql, &key).await? {
+            let mut event: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
+            if event["data"]["number"] != number || !event["data"]["text"].is_string() {
+                continue;
+            }
+            event["data"]["text"] = "".into();
+            event["data"]["attachments"] = serde_json::json!([]);
+            let sql = "UPDATE webhook_deliveries SET body = $2 WHERE delivery_id = $1";
+            transaction.execute(sql, &[delivery_id.into(), event.to_string().into()]).await?;
+        }
+    }
+    Ok(())
+}

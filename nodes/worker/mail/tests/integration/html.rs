@@ -22,7 +22,11 @@ fn nothing_that_runs_loads_or_hides_is_kept() {
             "<table><tbody><tr><td>a</td></tr></tbody></table>",
         ),
         ("<img src=cid:logo srcset='//example.org 2x' onerror=f()>", "<img src=\"cid:logo\">"),
-        ("<img src=data:image/svg+xml,x alt='<b>'>", "&lt;b&gt;"),
+        (
+            "<img src=data:image/svg+xml,x alt='<b>'>",
+            "<img src=\"cid:embedded-0@cordboard.invalid\">",
+        ),
+        ("<img src=//example.org alt='<b>'>", "&lt;b&gt;"),
         ("&lt;script&gt; 1 < 2", "&lt;script&gt; 1 &lt; 2"),
     ] {
         assert_eq!(parse_html(html).html, expected, "{html}");

@@ -9,7 +9,7 @@ fn reply() -> Reply {
         id_left: "r1".into(),
         from: INBOX.into(),
         from_name: "Служба, \"Example\"".into(),
-        to: "kim@example.net".into(),
+        to: vec!["kim@example.net".into()],
         subject: "Größe".into(),
         references: vec!["1@example.net".into(), "2@example.net".into()],
         text: "Größe L.\n.\n".into(),
@@ -34,7 +34,11 @@ fn reply_continues_the_thread() {
     };
     let (text, email) = receive(Reply {
         signature: "Anna".into(),
-        quote: Some(Quote { at_ms: 1_740_992_400_000, text: "Which\nsize?".into() }),
+        quote: Some(Quote {
+            from: "kim@example.net".into(),
+            at_ms: 1_740_992_400_000,
+            text: "Which\nsize?".into(),
+        }),
         attachments: vec![file.clone()],
         ..reply()
     });
@@ -86,7 +90,10 @@ fn no_value_adds_a_header_or_a_recipient() {
     for to in
         [format!("kim@example.net{injected}"), "a@example.net, b@example.net".into(), String::new()]
     {
-        assert!(matches!(Reply { to, ..reply() }.compose(), Err(ComposeError::InvalidRecipient)));
+        for wrong in [Reply { to: vec![to.clone()], ..reply() }, Reply { cc: vec![to], ..reply() }]
+        {
+            assert!(matches!(wrong.compose(), Err(ComposeError::InvalidRecipient)));
+        }
     }
 }
 

@@ -54,6 +54,8 @@ pub(super) struct FetchedEmail {
     pub(super) bytes: Vec<u8>,
     /// Its `INTERNALDATE` in Unix milliseconds.
     pub(super) arrived_ms: Option<u64>,
+    /// True if it has the flag `\Answered`.
+    pub(super) is_answered: bool,
 }
 
 /// A response that the client must act on.
@@ -200,7 +202,8 @@ impl ImapConnection {
         bytes_max: usize,
     ) -> Result<Option<FetchedEmail>, String> {
         (self.requested, self.fetched) = ((uid, bytes_max), None);
-        let command = format!("UID FETCH {uid} (UID INTERNALDATE BODY.PEEK[]<0.{bytes_max}>)");
+        let command =
+            format!("UID FETCH {uid} (UID FLAGS INTERNALDATE BODY.PEEK[]<0.{bytes_max}>)");
         let outcome = self.run(&command, "to deliver an e-mail").await;
         self.requested = (0, 0);
         outcome?;
@@ -334,10 +337,16 @@ impl ImapConnection {
             Response::Fetch(_, attributes)
                 if attributes.contains(&AttributeValue::Uid(self.requested.0)) =>
             {
-                let (mut bytes, mut arrived_ms) = (None, None);
+                let mut bytes = None;
+                let mut arrived_ms = None;
+                let mut is_answered = false;
                 for attribute in attributes {
                     match attribute {
                         AttributeValue::BodySection { data, .. } => bytes = data,
+                        AttributeValue::Flags(flags) => {
+                            is_answered =
+                                flags.iter().any(|it| it.eq_ignore_ascii_case("\\Answered"));
+                        }
                         AttributeValue::InternalDate(date) => {
                             arrived_ms = parse_internal_date(&date)
                         }
@@ -345,7 +354,8 @@ impl ImapConnection {
                     }
                 }
                 if let Some(bytes) = bytes {
-                    self.fetched = Some(FetchedEmail { bytes: bytes.into_owned(), arrived_ms });
+                    self.fetched =
+                        Some(FetchedEmail { bytes: bytes.into_owned(), arrived_ms, is_answered });
                 }
             }
             _ => {}

@@ -10,6 +10,7 @@ use super::{
     Mailbox, MailboxError,
     imap_connection::{FetchedEmail, ImapConnection},
     import_cursor::{DAY_MS, Folder, is_fresh, is_too_old, resume},
+    inbound_message::Arrival,
 };
 use crate::history_tasks::now_ms;
 
@@ -148,7 +149,9 @@ impl Importer {
         }
         if self.failed_download.strikes >= STRIKES_MAX {
             let identity = format!("{} {} {uid}", self.cursor.folder, self.cursor.uid_validity);
-            return mailbox.store_email(Email::unreadable(identity.as_bytes()), false).await;
+            return mailbox
+                .store_email(Email::unreadable(identity.as_bytes()), Arrival::default())
+                .await;
         }
         // A failure counts only if the server delivers a later e-mail, so that an outage skips none.
         if let Some(&later) = self.pending.back().filter(|later| **later != uid)
@@ -166,7 +169,7 @@ impl Importer {
             fetched = connection.fetch(uid, EMAIL_BYTES_MAX + 1).await?;
         }
         self.failed_download = FailedDownload::default();
-        let Some(FetchedEmail { bytes, arrived_ms }) = fetched else { return Ok(()) };
+        let Some(FetchedEmail { bytes, arrived_ms, is_answered }) = fetched else { return Ok(()) };
 
         let address = mailbox.settings.address.clone();
         let email = spawn_blocking(move || mail::parse(&bytes, &address)).await;
@@ -177,9 +180,14 @@ impl Importer {
             return Ok(());
         }
 
-        let is_fresh =
-            is_fresh(arrived_ms.min(received_ms), mailbox.operation.created_ms, now_ms());
-        let stored = mailbox.store_email(email, is_fresh).await;
+        let created_ms = mailbox.operation.created_ms;
+        let arrival = Arrival {
+            at_ms: arrived_ms,
+            is_fresh: is_fresh(arrived_ms.min(received_ms), created_ms, now_ms()),
+            // A later flag may come from anybody who looks into the mailbox.
+            was_answered: is_answered && arrived_ms < created_ms,
+        };
+        let stored = mailbox.store_email(email, arrival).await;
         drop(permit);
         stored
     }

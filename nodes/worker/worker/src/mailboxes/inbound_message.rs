@@ -8,12 +8,24 @@ use proto::v1::{
 
 use super::{Mailbox, MailboxError, reply_delivery::signature};
 
+const ANSWERED: &str = "This e-mail was answered in the mailbox before the inbox was created.";
+
+/// What the mailbox says about an e-mail.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Arrival {
+    /// When the mail server received it, or 0 if that is not known.
+    pub(super) at_ms: u64,
+    /// True if it may be acknowledged.
+    pub(super) is_fresh: bool,
+    /// True if it needs no agent, because it was answered before the inbox existed.
+    pub(super) was_answered: bool,
+}
+
 impl Mailbox<'_> {
-    /// Stores an e-mail. Only a fresh one may be acknowledged.
     pub(super) async fn store_email(
         &mut self,
         email: Email,
-        is_fresh: bool,
+        arrival: Arrival,
     ) -> Result<(), MailboxError> {
         let settings = &self.settings;
         let mut answered = None;
@@ -25,7 +37,7 @@ impl Mailbox<'_> {
 
         // An autoresponder that changes its address usually quotes what it answers.
         let acknowledgement = settings.acknowledgement.trim();
-        let is_acknowledged = is_fresh
+        let is_acknowledged = arrival.is_fresh
             && email.kind == EmailKind::Personal
             && !acknowledgement.is_empty()
             && !email.text.contains(
@@ -36,7 +48,7 @@ impl Mailbox<'_> {
             EmailKind::AutoReply | EmailKind::Own => "automatic",
             EmailKind::Personal | EmailKind::Bulk => "imported",
         };
-        let message = NewMessage {
+        let mut message = NewMessage {
             inbox: self.operation.inbox.clone(),
             inbox_type: InboxType::Email.into(),
             channel: Channel::Email.into(),
@@ -47,8 +59,14 @@ impl Mailbox<'_> {
                 ..ConversationMessage::default()
             }),
             message: Some(to_message(email, answered_text.as_deref())),
+            received_ms: arrival.at_ms,
+            masks_card_data: self.operation.masks_card_data,
             ..NewMessage::default()
         };
+        if let Some(message) = message.message.as_mut().filter(|_| arrival.was_answered) {
+            message.set_kind(Kind::Automatic);
+            message.notices.push(ANSWERED.to_owned());
+        }
 
         let stored = self.store.append(self.tenant, &self.operation.subscriptions, vec![message]);
         let stored = Box::pin(stored).await?.pop().unwrap_or_default();
@@ -62,13 +80,17 @@ impl Mailbox<'_> {
 
 /// Returns the customer who gets the replies. Behind a contact form, that is not the sender.
 fn customer(email: &Email) -> Customer {
+    // A bounce quotes a reply, so it must be erased with that reply's customer.
+    if !email.failed_recipient.is_empty() {
+        return Customer { address: email.failed_recipient.clone(), ..Customer::default() };
+    }
     let address = email.reply_address();
     Customer {
         // E-mails without a sender must not count as one customer's.
         address: if address.is_empty() { email.fingerprint.clone() } else { address.to_owned() },
         email: address.to_owned(),
         name: email.name.clone(),
-        verified: email.reply_to.is_empty(),
+        verified: email.reply_to.is_empty() && !email.may_be_forged,
         ..Customer::default()
     }
 }
@@ -90,6 +112,7 @@ fn to_message(email: Email, answered_text: Option<&str>) -> ConversationMessage 
         size: file.data.len() as u64,
         data: file.data,
         content_id: file.content_id,
+        removed: false,
     });
     ConversationMessage {
         id: email.fingerprint,

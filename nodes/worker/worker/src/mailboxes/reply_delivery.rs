@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use history_db::conversations::ClaimedReply;
-use mail::{Attachment, Quote, Reply};
+use mail::{Attachment, Quote, Reply, Topic};
 use proto::v1::{
     ConversationMessage, ConversationMessageKind as Kind, DeliveryChange, EmailDetails,
     EmailSettings, MessageDeliveryState as State,
@@ -27,6 +27,8 @@ use crate::history_tasks::now_ms;
 const POLL_INTERVAL: Duration = Duration::from_millis(400);
 /// How often the login is tried while there is nothing to send, so that an expired password shows.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
+/// How long an unused session stays open. Providers limit the number of logins.
+const SESSION_IDLE_MAX: Duration = Duration::from_secs(240);
 /// The range of the pause before a deferred reply is tried again.
 const RETRY_MIN_MS: u64 = 2_000;
 const RETRY_MAX_MS: u64 = 900_000;
@@ -42,6 +44,8 @@ const AGENT_PLACEHOLDER: &str = "{agent}";
 pub(super) struct ReplySender {
     /// When the login has last worked.
     checked_at: Option<Instant>,
+    /// The open session, and when it has last sent a reply.
+    session: Option<(SmtpSession, Instant)>,
 }
 
 impl ReplySender {
@@ -49,6 +53,10 @@ impl ReplySender {
     pub(super) async fn step(&mut self, mailbox: &mut Mailbox<'_>) -> Result<(), MailboxError> {
         let tenant = mailbox.tenant;
         let inbox = mailbox.operation.inbox.clone();
+        if let Some((session, _)) = self.session.take_if(|(_, at)| at.elapsed() > SESSION_IDLE_MAX)
+        {
+            session.quit().await;
+        }
         let is_checked = self.checked_at.is_some_and(|at| at.elapsed() < CHECK_INTERVAL);
         while is_checked && !mailbox.store.has_due_replies(tenant, &inbox).await? {
             sleep(POLL_INTERVAL).await;
@@ -57,24 +65,43 @@ impl ReplySender {
             }
         }
 
-        self.checked_at = None;
-        let mut session = SmtpSession::open(mailbox).await?;
-        self.checked_at = Some(Instant::now());
+        let mut session = Box::pin(self.session(mailbox)).await?;
         mailbox.result.is_working = true;
-        let mut is_idle = true;
+        let mut is_sent = None;
         // One claim at a time leaves at most one outcome unknown if the worker dies.
         while let Some(claimed) = mailbox.store.claim_replies(tenant, &inbox, 1).await?.pop() {
-            is_idle = false;
-            let is_sent = Box::pin(send(mailbox, &mut session, claimed)).await?;
-            if !is_sent || Instant::now() >= mailbox.deadline {
+            is_sent = Some(Box::pin(send(mailbox, &mut session, claimed)).await?);
+            if is_sent == Some(false) || Instant::now() >= mailbox.deadline {
                 break;
             }
         }
-        session.quit().await;
-        if is_idle {
-            sleep(POLL_INTERVAL).await;
+
+        match is_sent {
+            Some(true) => self.session = Some((session, Instant::now())),
+            Some(false) => session.quit().await,
+            None => {
+                session.quit().await;
+                sleep(POLL_INTERVAL).await;
+            }
         }
         Ok(())
+    }
+
+    /// Returns the open session if the server still has it, and otherwise logs in.
+    async fn session(&mut self, mailbox: &Mailbox<'_>) -> Result<SmtpSession, String> {
+        self.checked_at = None;
+        let mut kept = self.session.take().map(|(session, _)| session);
+        if let Some(session) = &mut kept
+            && !session.is_alive().await
+        {
+            kept = None;
+        }
+        let session = match kept {
+            Some(session) => session,
+            None => SmtpSession::open(mailbox).await?,
+        };
+        self.checked_at = Some(Instant::now());
+        Ok(session)
     }
 }
 
@@ -120,7 +147,10 @@ fn delivery_change(
 ) -> (DeliveryChange, &'static str) {
     let age_ms = now_ms.saturating_sub(stored_ms);
     let (state, label, error) = match outcome {
-        SubmitOutcome::Sent => (State::Sent, "sent", String::new()),
+        SubmitOutcome::Sent(server_id) => {
+            let state = State::Sent.into();
+            return (DeliveryChange { state, server_id, ..DeliveryChange::default() }, "sent");
+        }
         SubmitOutcome::Unknown(error) => (State::Unknown, "unknown", error),
         SubmitOutcome::Deferred(error) | SubmitOutcome::SenderRefused(_, error)
             if age_ms < AGE_MAX_MS =>
@@ -137,17 +167,45 @@ fn delivery_change(
 }
 
 fn to_reply(settings: &EmailSettings, claimed: ClaimedReply) -> Reply {
-    let ClaimedReply { conversation, reply, id_left, earlier } = claimed;
+    let ClaimedReply { conversation, mut reply, id_left, earlier, forwarded } = claimed;
     let customer = conversation.customer.unwrap_or_default();
-    let answered =
-        earlier.into_iter().rfind(|message| message.kind() == Kind::Customer).unwrap_or_default();
-    let EmailDetails { mut references, message_id, subject, .. } =
-        answered.email.unwrap_or_default();
-    references.push(message_id);
-
-    // An acknowledgement quotes nothing, because its recipient's address may be forged.
+    let EmailDetails { mut to, cc, .. } = reply.email.take().unwrap_or_default();
+    if to.is_empty() {
+        to.push(customer.address.clone());
+    }
     let is_automatic = reply.kind() == Kind::AutoReply;
     let signature = signature(settings, &reply);
+    let topic = match reply.kind() {
+        Kind::Forward => Topic::Forward,
+        _ if reply.number == 1 => Topic::New,
+        _ => Topic::Answer,
+    };
+
+    // What a third party has written must not reach the customer in a quotation.
+    let mut received = earlier.into_iter().filter(|message| message.kind() == Kind::Customer);
+    let from = received.clone().rev().find_map(|message| written_to(settings, &message));
+    let is_from_recipient = |message: &ConversationMessage| {
+        let email = message.email.as_ref();
+        email.is_some_and(|email| to.contains(&email.from) || to.contains(&email.reply_to))
+    };
+    let quoted = forwarded.or_else(|| received.rfind(is_from_recipient)).unwrap_or_default();
+    let mut email = quoted.email.unwrap_or_default();
+    email.references.push(email.message_id);
+
+    let mut text = quoted.text;
+    if topic == Topic::Forward {
+        text = format!(
+            "{text}
+
+{}",
+            email.quoted_text
+        )
+        .trim()
+        .to_owned();
+        reply.attachments.extend(quoted.attachments);
+    }
+    let author = [email.reply_to, email.from].into_iter().find(|it| !it.is_empty());
+    let author = author.unwrap_or_else(|| settings.address.clone());
     let attachments = reply.attachments.into_iter().map(|file| Attachment {
         name: file.name,
         content_type: file.content_type,
@@ -156,25 +214,36 @@ fn to_reply(settings: &EmailSettings, claimed: ClaimedReply) -> Reply {
     });
     Reply {
         id_left,
-        from: settings.address.clone(),
+        from: from.unwrap_or_else(|| settings.address.clone()),
         from_name: settings.sender_name.clone(),
-        to: customer.address,
-        to_name: customer.name,
-        subject: if subject.is_empty() { conversation.subject } else { subject },
-        references,
+        to_name: if to[0] == customer.address { customer.name } else { String::new() },
+        to,
+        cc,
+        subject: if email.subject.is_empty() { conversation.subject } else { email.subject },
+        topic,
+        references: email.references,
         text: reply.text,
         signature,
-        quote: (!is_automatic).then_some(Quote { at_ms: answered.sent_ms, text: answered.text }),
+        // An acknowledgement quotes nothing, because its recipient's address may be forged.
+        quote: (!is_automatic).then_some(Quote { from: author, at_ms: quoted.sent_ms, text }),
         attachments: attachments.collect(),
         is_automatic,
     }
+}
+
+/// Returns the mailbox's address to which an e-mail was sent, if it names one.
+fn written_to(settings: &EmailSettings, message: &ConversationMessage) -> Option<String> {
+    let email = message.email.as_ref()?;
+    let own = || [&settings.address].into_iter().chain(&settings.aliases);
+    let mut recipients = email.to.iter().chain(&email.cc);
+    recipients.find_map(|it| own().find(|own| own.eq_ignore_ascii_case(it)).cloned())
 }
 
 /// Returns the signature of a reply. An acknowledgement has none.
 pub(super) fn signature(settings: &EmailSettings, reply: &ConversationMessage) -> String {
     match reply.kind() {
         // An API client has no display name, and neither has an agent without a title.
-        Kind::Reply if reply.author_title.is_empty() => {
+        Kind::Reply | Kind::Forward if reply.author_title.is_empty() => {
             let lines = settings.signature.lines().filter_map(|line| {
                 let Some((before, after)) = line.split_once(AGENT_PLACEHOLDER) else {
                     return Some(line.to_owned());
@@ -184,7 +253,9 @@ pub(super) fn signature(settings: &EmailSettings, reply: &ConversationMessage) -
             });
             lines.collect::<Vec<_>>().join("\n")
         }
-        Kind::Reply => settings.signature.replace(AGENT_PLACEHOLDER, &reply.author_title),
+        Kind::Reply | Kind::Forward => {
+            settings.signature.replace(AGENT_PLACEHOLDER, &reply.author_title)
+        }
         _ => String::new(),
     }
 }

@@ -27,13 +27,16 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long it has to receive and accept an e-mail (RFC 5321, section 4.5.3.2.6).
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(600);
 const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
+/// A shorter ID could be guessed, and would let a stranger report a bounce.
+const SERVER_ID_CHARS_MIN: usize = 32;
 
 /// A connection on which the server has accepted the login and the sender.
 pub(super) struct SmtpSession(AsyncSmtpConnection);
 
 /// What has become of an e-mail. The reasons may quote the recipient.
 pub(super) enum SubmitOutcome {
-    Sent,
+    /// With the ID that the server has given to it, or an empty text.
+    Sent(String),
     /// The server has certainly not accepted it, but may do so later.
     Deferred(String),
     /// The server refuses the inbox rather than this e-mail, with this reply code.
@@ -108,7 +111,10 @@ impl SmtpSession {
 
         let envelope = async {
             self.0.command(Mail::new(Some(from), parameters)).await?;
-            self.0.command(Rcpt::new(to, Vec::new())).await?;
+            // One refused recipient fails the e-mail, so that the agent can correct it and send it whole.
+            for recipient in to {
+                self.0.command(Rcpt::new(recipient, Vec::new())).await?;
+            }
             self.0.command(Data).await
         };
         let timed_out = || "the SMTP server did not answer in time".to_owned();
@@ -120,16 +126,28 @@ impl SmtpSession {
         // The library ends the last line itself.
         let message = bytes.strip_suffix(b"\r\n").unwrap_or(&bytes);
         match timeout(MESSAGE_TIMEOUT, self.0.message(message)).await {
-            Ok(Ok(_)) => SubmitOutcome::Sent,
+            Ok(Ok(reply)) => SubmitOutcome::Sent(server_id(reply.first_line().unwrap_or_default())),
             Ok(Err(error)) => outcome_of(&error, SubmitOutcome::Unknown),
             Err(_) => SubmitOutcome::Unknown(timed_out()),
         }
+    }
+
+    /// Returns false if the server has ended the session.
+    pub(super) async fn is_alive(&mut self) -> bool {
+        matches!(timeout(QUIT_TIMEOUT, self.0.command("RSET\r\n")).await, Ok(Ok(_)))
     }
 
     pub(super) async fn quit(mut self) {
         // Every outcome is known by now, so a failure does not matter.
         let _ = timeout(QUIT_TIMEOUT, self.0.quit()).await;
     }
+}
+
+/// Returns the ID in a reply such as `250 Ok 0100018b2f-…`. Amazon SES makes it the e-mail's `Message-ID`.
+fn server_id(reply: &str) -> String {
+    let words = reply.split_whitespace().map(|word| word.trim_matches(['<', '>', '[', ']']));
+    let mut ids = words.filter(|word| (SERVER_ID_CHARS_MIN..=255).contains(&word.len()));
+    ids.next().unwrap_or_default().to_owned()
 }
 
 /// Returns the outcome that a reply stands for, or `without_reply` for a failed connection.

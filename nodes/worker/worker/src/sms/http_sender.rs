@@ -12,7 +12,10 @@ use url::form_urlencoded;
 use super::{pacer::Pacer, session::SessionConfig};
 use crate::{
     http_transport::retry_after,
-    outbound_http::{HttpError, HttpResponse, OutboundHttpClient, OutboundHttpRequest, scalar_at},
+    outbound_http::{
+        HttpError, HttpResponse, OutboundHttpClient, OutboundHttpRequest, OutboundRequestContext,
+        scalar_at,
+    },
 };
 
 /// How long a provider is left alone after a failure, unless it names a time.
@@ -79,14 +82,14 @@ fn build_request(
     let value = |name: &str| match name {
         "to" => Some(message.number.clone()),
         "to_digits" => Some(message.number.trim_start_matches('+').to_owned()),
-        "from" => Some(config.provider.sender.clone()),
+        "from" => Some(config.sender_of(message).to_owned()),
         "text" => Some(message.text.clone()),
         "id" => Some(message.id.clone()),
         _ => None,
     };
     let url = config::expand_url(&http.url, value)
         .map_err(|problem| HttpError::incomplete(format!("the URL {problem}")))?;
-    let mut request = if !http.body.is_empty() {
+    let request = if !http.body.is_empty() {
         let json = config::expand_json(&http.body, value);
         let json =
             json.ok_or_else(|| HttpError::incomplete("the body has an unknown placeholder"))?;
@@ -104,14 +107,24 @@ fn build_request(
     } else {
         OutboundHttpRequest::get(url)
     };
+    with_credentials(request, http, &config.context)
+}
+
+/// Adds the provider's login and headers to a request.
+pub(super) fn with_credentials(
+    mut request: OutboundHttpRequest,
+    http: &SmsHttpSettings,
+    context: &OutboundRequestContext,
+) -> Result<OutboundHttpRequest, HttpError> {
+    let secret = |name: &str| context.secrets.get(name).map_or("", String::as_str);
     if !http.user.is_empty() {
-        let credentials = STANDARD.encode(format!("{}:{}", http.user, config.secret(&http.secret)));
+        let credentials = STANDARD.encode(format!("{}:{}", http.user, secret(&http.secret)));
         request = request.with_header("authorization", &format!("Basic {credentials}"))?;
     }
     for header in &http.headers {
         let text = match header.secret.as_str() {
             "" => header.value.as_str(),
-            secret => config.secret(secret),
+            name => secret(name),
         };
         request = request.with_configured_header(&header.name, text)?;
     }

@@ -9,7 +9,10 @@ use std::{
     time::Duration,
 };
 
-use api_types::sms::classify;
+use api_types::{
+    card_data,
+    sms::{classify, is_keyword},
+};
 use history_db::{
     Database,
     conversations::MessageStore,
@@ -23,7 +26,10 @@ use ring::rand::{SystemRandom, generate};
 use sha2::{Digest as _, Sha256};
 use tokio::time::{sleep, timeout};
 
-use super::long_messages;
+use super::{
+    long_messages,
+    media::{self, MediaFetcher},
+};
 use crate::history_tasks::{database_failure, now_ms};
 
 /// How long a recording store that hangs can hold up a delivery, which may be an opt-out.
@@ -45,6 +51,8 @@ pub(super) struct Receiver {
     /// The store of the inboxes, or why they take no message.
     pub(super) store: Result<MessageStore, TaskFailure>,
     pub(super) refused: RefusedDeliveries,
+    /// It is `None` in a task without the tenant's egress rules.
+    pub(super) media: Option<MediaFetcher>,
 }
 
 /// Why a delivery must not be acknowledged.
@@ -167,7 +175,7 @@ impl Receiver {
     /// Returns true if a delivery must not be acknowledged before its inbox has it.
     fn needs_inbox(&self, delivery: &Delivery) -> bool {
         self.has_inbox(delivery)
-            && !matches!(intent_of(delivery), SmsIntent::OptOut | SmsIntent::OptIn)
+            && !matches!(delivery, Delivery::Message(it) if is_bare_request(it))
     }
 
     fn inbox_of(&self, message: &SmsInbound) -> Option<&Inbox> {
@@ -203,7 +211,15 @@ impl Receiver {
         if deliveries.is_empty() {
             return Ok(());
         }
-        let stored = self.database.receive_sms(&self.scope, deliveries, now_ms());
+        let mut deliveries = deliveries.to_vec();
+        for delivery in &mut deliveries {
+            if let Delivery::Message(message) = delivery
+                && self.inbox_of(message).is_some_and(|inbox| inbox.mask_card_data)
+            {
+                card_data::mask_text(&mut message.text);
+            }
+        }
+        let stored = self.database.receive_sms(&self.scope, &deliveries, now_ms());
         Box::pin(stored).await.map_err(database_failure)
     }
 
@@ -268,7 +284,12 @@ impl Receiver {
                 true => Ok(None),
                 false => self.database.answered_sms(&self.scope, &message.from, now_ms()).await,
             };
-            new.push(new_message(inbox, message, answered.map_err(database_failure)?));
+            let mut stored = new_message(inbox, message, answered.map_err(database_failure)?);
+            let (files, notices) = Box::pin(media::fetch_all(self.media.as_ref(), message)).await;
+            let content = stored.message.get_or_insert_default();
+            content.attachments = files;
+            content.notices.extend(notices);
+            new.push(stored);
         }
 
         let deliveries: Vec<Delivery> = messages.into_iter().map(Delivery::Message).collect();
@@ -308,11 +329,23 @@ fn intent(message: &SmsInbound) -> SmsIntent {
     }
 }
 
+/// Returns true for an opt-out or an opt-in that says nothing else, so that it needs no agent.
+fn is_bare_request(message: &SmsInbound) -> bool {
+    match (intent(message), &message.provider) {
+        (SmsIntent::OptOut, Some(provider)) => {
+            message.is_answered || is_keyword(&message.text, provider)
+        }
+        (intent, _) => intent == SmsIntent::OptIn,
+    }
+}
+
 /// Converts an SMS to a message of a conversation. `answered` is the text that it replies to.
 fn new_message(inbox: &Inbox, sms: &SmsInbound, answered: Option<String>) -> NewMessage {
     let has_help_reply = sms.provider.as_ref().is_some_and(|it| !it.help_reply.is_empty());
     let (needs_agent, notice) = match intent(sms) {
-        SmsIntent::OptOut => (false, Some("The customer has opted out, so no SMS can be sent.")),
+        SmsIntent::OptOut => {
+            (!is_bare_request(sms), Some("The customer has opted out, so no SMS can be sent."))
+        }
         SmsIntent::PossibleOptOut => (true, Some("This may be a request to send no more SMS.")),
         SmsIntent::OptIn => (false, None),
         SmsIntent::Help => (!has_help_reply && !sms.is_answered, None),
@@ -349,6 +382,7 @@ fn new_message(inbox: &Inbox, sms: &SmsInbound, answered: Option<String>) -> New
         customer: Some(customer),
         message: Some(message),
         received_ms: sms.received_at_ms,
+        masks_card_data: inbox.mask_card_data,
         ..NewMessage::default()
     }
 }

@@ -62,6 +62,12 @@ pub(super) struct SessionConfig {
 }
 
 impl SessionConfig {
+    /// Returns the provider's sender, or its other number to which the customer has written.
+    pub(super) fn sender_of<'a>(&'a self, message: &'a ClaimedSms) -> &'a str {
+        let is_own = self.provider.other_senders.contains(&message.local_number);
+        if is_own { &message.local_number } else { &self.provider.sender }
+    }
+
     pub(super) fn set_unreachable(&self, is_unreachable: bool) {
         self.is_unreachable.store(is_unreachable, Relaxed);
     }

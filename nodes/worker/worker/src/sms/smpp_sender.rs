@@ -25,12 +25,13 @@ pub(super) async fn send(
     pacer: &Pacer,
     message: &ClaimedSms,
 ) -> SubmitOutcome {
-    let reference = message.position as u8;
-    let pdus = match submit_pdus(&config.provider.sender, &message.number, &message.text, reference)
-    {
-        Ok(pdus) => pdus,
-        Err(error) => return SubmitOutcome::Failed(error),
-    };
+    let alphabet = config.provider.smpp.as_ref().map(|smpp| smpp.default_alphabet());
+    let encoding = (message.position as u8, alphabet.unwrap_or_default());
+    let pdus =
+        match submit_pdus(config.sender_of(message), &message.number, &message.text, encoding) {
+            Ok(pdus) => pdus,
+            Err(error) => return SubmitOutcome::Failed(error),
+        };
     let mut ids = Vec::new();
     for pdu in &pdus {
         let tries = if ids.is_empty() { 1 } else { LATER_SEGMENT_TRIES };

@@ -263,6 +263,7 @@ mod tests {
             inboxes: [("web".into(), Inbox { name: "texts".into(), ..Inbox::default() })].into(),
             store: Ok(store.clone()),
             refused: Default::default(),
+            media: None,
         };
         objects.state().is_locked = true;
         for successes in 0..200 {

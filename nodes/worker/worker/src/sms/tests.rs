@@ -59,7 +59,7 @@ impl Fixture {
             segments: 1,
             ..Default::default()
         };
-        let request = SmsEnqueue { message: Some(message), idempotency_key: String::new() };
+        let request = SmsEnqueue { message: Some(message), ..SmsEnqueue::default() };
         self.run(Operation::Enqueue(request)).await;
     }
 

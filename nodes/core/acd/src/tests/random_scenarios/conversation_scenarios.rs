@@ -9,9 +9,9 @@ use core_types::v1::{
     AcceptConversation, ApplyConversationUpdates, ChangeConversationPriority, Channel,
     ChannelCapacity, CloseConversation, ControlConversation, ConversationContactRecord,
     ConversationState, ConversationUpdate, DeclineConversation, EndConversationWrapUp, Inbox,
-    InboxRoute, InterruptionRules, LiveConversationQuery, LogInAgent, MakeAgentReady, SegmentKind,
-    SetConversationDisposition, TakeOverConversation, TransferConversation, UserRole,
-    WaitForCustomer,
+    InboxRoute, InterruptionRules, LiveConversationQuery, LogInAgent, MakeAgentReady,
+    PickConversation, SegmentKind, SetConversationDisposition, TakeOverConversation,
+    TransferConversation, UpdateTextPresence, UserRole, VisitorChange, WaitForCustomer,
 };
 
 use super::{RandomScenario, STEPS};
@@ -146,8 +146,19 @@ impl RandomScenario {
             (_, 45..115) => self.conversation_action().unwrap_or(command),
             (_, 115..120) => Kind::LogInAgent(LogInAgent { agent }),
             (_, 120..135) => Kind::MakeAgentReady(MakeAgentReady { agent }),
+            (_, 135..140) => self.presence_update(agent),
             _ => command,
         }
+    }
+
+    fn presence_update(&mut self, agent: String) -> Command {
+        let mut update = UpdateTextPresence::default();
+        let is_connected = self.rng.u8(..) < 190;
+        if is_connected { &mut update.connected_agents } else { &mut update.disconnected_agents }
+            .push(agent);
+        let (conversation, away) = (self.rng.u64(1..=CONVERSATIONS), self.rng.bool());
+        update.visitors.push(VisitorChange { conversation, away, gone: away && self.rng.bool() });
+        Kind::UpdateTextPresence(update)
     }
 
     fn message_batch(&mut self) -> Command {
@@ -160,9 +171,14 @@ impl RandomScenario {
                 conversation,
                 inbox: format!("i{}", conversation % 3 + 1),
                 number: last + index + u32::from(self.rng.u8(..) < 240),
-                kind: self.rng.choice([1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3, 4, 5]).unwrap_or_default(),
+                kind: self
+                    .rng
+                    .choice([1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4, 5, 6, 7, 8])
+                    .unwrap_or_default(),
                 at_ms: (self.clock + 500).saturating_sub(self.rng.u64(..3_000)),
                 agent: format!("a{}", self.rng.u8(0..12)),
+                queue: self.text(&["", "", "q0", "q1", "q3"]),
+                started_ms: self.clock.saturating_sub(self.rng.u64(..100_000)),
             }
         });
         let updates = updates.collect();
@@ -191,6 +207,10 @@ impl RandomScenario {
             _ if row.state() == ConversationState::Offered && self.rng.u8(..) < 170 => {
                 Action::Accept(AcceptConversation {})
             }
+            _ if row.state() == ConversationState::Queued && self.rng.u8(..) < 80 => {
+                agent = other_agent;
+                Action::Pick(PickConversation {})
+            }
             0..2 => Action::Accept(AcceptConversation {}),
             2..5 => Action::Decline(DeclineConversation {}),
             5..7 => {
@@ -201,7 +221,11 @@ impl RandomScenario {
                 Action::Transfer(TransferConversation { queue: String::new(), agent: other_agent })
             }
             9..12 => Action::Close(CloseConversation { last_message }),
-            12..15 => Action::WaitForCustomer(WaitForCustomer { last_message }),
+            12..15 => {
+                let follow_up_ms =
+                    if self.rng.bool() { 0 } else { self.clock + self.rng.u64(..30_000) };
+                Action::WaitForCustomer(WaitForCustomer { last_message, follow_up_ms })
+            }
             15..17 => Action::SetDisposition(SetConversationDisposition {
                 disposition: self.text(&["solved", "solved", "", "unknown"]),
                 note: self.text(&["", "a note"]),
@@ -303,7 +327,7 @@ fn invariants_hold_while_agents_handle_conversations() {
     // The scenarios must have caused these changes, or the test proves little.
     let expected = "new reopened offered accepted resumed declined no-answer withdrawn transferred \
         taken-over agent-left agent-idle requested customer-idle customer-replied customer-left closed \
-        auto-closed wrap-up-over queue-deleted erased";
+        auto-closed wrap-up-over queue-deleted erased reply-failed started picked follow-up";
     let missing: Vec<_> = expected.split_whitespace().filter(|it| !reasons.contains(*it)).collect();
     assert!(missing.is_empty(), "no event had the reasons {missing:?}");
 }

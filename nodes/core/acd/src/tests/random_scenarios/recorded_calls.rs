@@ -16,7 +16,7 @@ use crate::tests::proto_target;
 use crate::tests::recording_checker::RecordingChecker;
 use crate::{Action, CommandEntry, Document, LATEST_VERSION, StateMachineOutput, Target, Tenant};
 
-const SEEDS: u64 = 30;
+const SEEDS: u64 = 60;
 
 fn policy(rng: &mut Rng) -> String {
     let policies =

@@ -2,7 +2,10 @@
 
 use core_types::v1::command::Kind;
 use core_types::v1::control_conversation::Action;
-use core_types::v1::{ConversationEventRecord, ConversationState, RonaPolicy};
+use core_types::v1::{
+    ConversationEventRecord, ConversationState, ConversationUpdate, ConversationUpdateKind,
+    RonaPolicy,
+};
 
 use super::model_state::{Restriction, RoutingReferenceModel};
 use crate::tenant_limits::TRANSFER_EXCLUSION_MS;
@@ -15,11 +18,24 @@ pub(super) struct ModelConversation {
     waited_ms: u64,
     /// When the contact began.
     started: Option<u64>,
+    /// Since when the centre owes a message, and when the customer's last question arrived.
+    owed_since: Option<u64>,
+    asked_at: Option<u64>,
     /// When the open offer must time out.
     pub(super) offer_until: Option<u64>,
 }
 
 impl RoutingReferenceModel {
+    /// Follows whose turn it is.
+    pub(super) fn message_stored(&mut self, update: &ConversationUpdate) {
+        if update.kind() == ConversationUpdateKind::CustomerMessage {
+            let conversation = self.conversations.entry(update.conversation).or_default();
+            conversation.asked_at = Some(*conversation.owed_since.get_or_insert(self.now));
+        } else if let Some(conversation) = self.conversations.get_mut(&update.conversation) {
+            conversation.owed_since.take_if(|_| update.kind() == ConversationUpdateKind::Reply);
+        }
+    }
+
     pub(super) fn conversation_changed(&mut self, event: &ConversationEventRecord, command: &Kind) {
         let (id, state) = (event.conversation, event.state());
         if state == ConversationState::Offered {
@@ -27,6 +43,9 @@ impl RoutingReferenceModel {
         }
         let mut conversation = self.conversations.remove(&id).unwrap_or_default();
         conversation.started.get_or_insert(self.now);
+        if matches!(event.reason.as_str(), "transferred" | "follow-up") {
+            conversation.owed_since = conversation.owed_since.or(conversation.asked_at);
+        }
         self.reassign(event, &conversation.agent);
 
         let ring_ms = u64::from(self.queues[&event.queue].ring_seconds) * 1000;
@@ -117,7 +136,7 @@ impl RoutingReferenceModel {
                 let update = batch.updates.iter().find(|update| update.conversation == id);
                 update.and_then(|update| self.preference(&update.agent, event))
             }
-            ("customer-replied", _) => self.preference(previous, event),
+            ("customer-replied" | "follow-up", _) => self.preference(previous, event),
             ("transferred", Kind::ControlConversation(control)) => match &control.action {
                 Some(Action::Transfer(to)) if to.queue.is_empty() => {
                     self.preference(&to.agent, event)
@@ -137,6 +156,7 @@ impl RoutingReferenceModel {
             Some(started) if event.reason == "agent-left" => self.now - started,
             _ => conversation.waited_ms,
         };
+        let credit_ms = credit_ms.max(conversation.owed_since.map_or(0, |at| self.now - at));
         self.join(id, &event.queue, inbox.priority, credit_ms, &inbox.skills);
         self.items.get_mut(&id).expect("the item has joined").restriction = restriction;
     }

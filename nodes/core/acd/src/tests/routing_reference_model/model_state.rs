@@ -172,6 +172,9 @@ impl RoutingReferenceModel {
                 let boost_ms = u64::from(boost_seconds) * 1000;
                 return self.join(*call, &queue, priority, boost_ms, &skills);
             }
+            Kind::ApplyConversationUpdates(batch) => {
+                return batch.updates.iter().for_each(|update| self.message_stored(update));
+            }
             Kind::MakeAgentNotReady(command) => (&command.agent, true),
             Kind::LogOutAgent(command) => (&command.agent, true),
             Kind::MakeAgentReady(command) => (&command.agent, false),

@@ -162,7 +162,9 @@ fn act(rng: &mut Rng, tenant: &Tenant, conversation: &LiveConversation) -> Comma
         (Offered, 1..3) => Action::Decline(DeclineConversation {}),
         (Offered, _) => Action::Accept(AcceptConversation {}),
         (Active, 1..6) => return message(tenant, conversation, ConversationUpdateKind::Reply),
-        (Active, 6..9) => Action::WaitForCustomer(WaitForCustomer { last_message }),
+        (Active, 6..9) => {
+            Action::WaitForCustomer(WaitForCustomer { last_message, follow_up_ms: 0 })
+        }
         (Active, 9..11) => transfer(format!("t{}", rng.usize(..QUEUES.len())), String::new()),
         (Active, 11..13) => transfer(String::new(), format!("a{}", rng.u8(0..7))),
         (Active, 13..18) => Action::Close(CloseConversation { last_message }),

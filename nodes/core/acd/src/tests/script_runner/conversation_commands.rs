@@ -3,6 +3,8 @@
 //! - `inbox NAME QUEUE priority=2 skills=english:50` edits a document. `configure` applies it.
 //! - `write t1 inbox=web agent=a1 ago=5s` stores a customer's message. `agent` replied last.
 //! - `reply t1 a1`, `note t1`, `customer-leaves t1` and `erase t1` store the other kinds of update.
+//! - So do `bounce t1 agent=a1`, `start t1 a1` and `reopen t1 a1`. `queue=q age=60s` describe a closed one.
+//! - `browser a1 connects|goes` and `visitor t1 back|away|gone` report presence.
 //! - `conversation t1 ACTION AGENT ..` sends `ControlConversation`. The agent `-` is an API client.
 //! - `show conversation t1`, `show conversations queues=.. agents=.. states=..`, `show inbox NAME`,
 //!   `show channel-counts SUBJECT NAME`, `show contact t1` and `show live NAME` print views.
@@ -15,8 +17,9 @@ use core_types::v1::{
     AcceptConversation, ApplyConversationUpdates, ChangeConversationPriority, Channel,
     CloseConversation, ControlConversation, ConversationContactRecord, ConversationEventRecord,
     ConversationState, ConversationUpdate, ConversationUpdateKind, DeclineConversation,
-    EndConversationWrapUp, LiveConversation, LiveConversationQuery, SetConversationDisposition,
-    TakeOverConversation, TransferConversation, WaitForCustomer,
+    EndConversationWrapUp, LiveConversation, LiveConversationQuery, PickConversation,
+    SetConversationDisposition, TakeOverConversation, TransferConversation, UpdateTextPresence,
+    VisitorChange, WaitForCustomer,
 };
 use core_types::{Fields as _, Value};
 
@@ -40,7 +43,9 @@ impl GoldenScriptRunner {
         words: &[&str],
         settings: &Settings<'_>,
     ) -> bool {
-        use ConversationUpdateKind::{CustomerLeft, CustomerMessage, Erased, Other, Reply};
+        use ConversationUpdateKind::{
+            CustomerLeft, CustomerMessage, Erased, Other, Reopened, Reply, ReplyFailed, Started,
+        };
 
         let agent = settings.get("agent").copied().unwrap_or_default();
         match words {
@@ -49,6 +54,25 @@ impl GoldenScriptRunner {
             ["note", id] => self.store_message(id, Other, "", settings),
             ["customer-leaves", id] => self.store_message(id, CustomerLeft, "", settings),
             ["erase", id] => self.store_message(id, Erased, "", settings),
+            ["bounce", id] => self.store_message(id, ReplyFailed, agent, settings),
+            ["start", id, author] => self.store_message(id, Started, author, settings),
+            ["reopen", id, author] => self.store_message(id, Reopened, author, settings),
+            ["browser", name, event] => {
+                let mut update = UpdateTextPresence::default();
+                match *event {
+                    "connects" => update.connected_agents.push((*name).to_owned()),
+                    _ => update.disconnected_agents.push((*name).to_owned()),
+                }
+                self.send(Kind::UpdateTextPresence(update));
+            }
+            ["visitor", id, place] => {
+                let (conversation, away) = (parse_conversation(id), *place != "back");
+                let visitors = vec![VisitorChange { conversation, away, gone: *place == "gone" }];
+                self.send(Kind::UpdateTextPresence(UpdateTextPresence {
+                    visitors,
+                    ..Default::default()
+                }));
+            }
             ["conversation", id, action, agent] => {
                 let conversation = parse_conversation(id);
                 self.send(Kind::ControlConversation(ControlConversation {
@@ -94,6 +118,8 @@ impl GoldenScriptRunner {
             kind: kind.into(),
             at_ms: self.clock - settings.get("ago").map_or(0, |time| milliseconds(time)),
             agent: agent.trim_start_matches('-').to_owned(),
+            queue: settings.get("queue").copied().unwrap_or_default().to_owned(),
+            started_ms: settings.get("age").map_or(0, |time| self.clock - milliseconds(time)),
         };
         let position = self.tenant.conversation_position();
         let after = number_setting(settings, "after").map_or(position, u64::from);
@@ -113,7 +139,13 @@ impl GoldenScriptRunner {
                 agent: text("agent"),
             }),
             "close" => Action::Close(CloseConversation { last_message }),
-            "wait" => Action::WaitForCustomer(WaitForCustomer { last_message }),
+            "wait" => Action::WaitForCustomer(WaitForCustomer {
+                last_message,
+                follow_up_ms: settings
+                    .get("follow-up")
+                    .map_or(0, |it| self.clock + milliseconds(it)),
+            }),
+            "pick" => Action::Pick(PickConversation {}),
             "disposition" => Action::SetDisposition(SetConversationDisposition {
                 disposition: text("result"),
                 note: text("note"),
@@ -267,6 +299,8 @@ fn format_live(row: &LiveConversation) -> String {
         (!row.transferred_by.is_empty(), format!("transferred by {}", row.transferred_by)),
         (!row.disposition.is_empty(), format!("disposition {}", row.disposition)),
         (row.disposition_required, "disposition required".to_owned()),
+        (row.follow_up_ms > 0, format!("returns at {}", time(row.follow_up_ms.max(START)))),
+        (row.customer_away, "visitor away".to_owned()),
         (row.customer_left, "customer left".to_owned()),
         (!row.queue_open, "queue closed".to_owned()),
     ];

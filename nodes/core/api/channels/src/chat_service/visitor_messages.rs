@@ -18,13 +18,23 @@ const SUBJECT_BYTES: usize = 100;
 /// Separates the visitor's digest from their own ID in a stored message's ID.
 const ID_SEPARATOR: char = ':';
 
-/// Returns the first message of a conversation.
+/// Returns the first message of a conversation. Its notices, which only agents see, have the answers to
+/// the inbox's questions and the visitor's page.
 pub(super) fn first_message(
+    settings: &ChatSettings,
     claims: &ChatTokenClaims,
     request: &StartChatRequest,
 ) -> Result<ConversationMessage, Status> {
     require_text(&request.text)?;
-    message(claims, &request.id, Kind::Customer, &request.text)
+    // A page's query may hold a session or a search.
+    let page = request.page.split(['?', '#']).next().unwrap_or_default();
+    let answers = settings.questions.iter().zip(&request.answers);
+    let details = answers.map(|(question, answer)| (question.as_str(), answer.as_str()));
+    let details = details.chain([("Page", page)]).filter(|(_, value)| !value.trim().is_empty());
+    let notices =
+        details.map(|(label, value)| format!("{label}: {}", one_line(value, NAME_BYTES_MAX)));
+    let message = message(claims, &request.id, Kind::Customer, &request.text)?;
+    Ok(ConversationMessage { notices: notices.collect(), ..message })
 }
 
 /// Returns a text, a file, the end of the chat or its rating.

@@ -28,6 +28,7 @@ pub(super) fn update(change: ConversationChange, title_of: impl Fn(&str) -> Stri
             state: "active".to_owned(),
             agent: title_of(&live.agent),
             typing: change.agent_typing,
+            agent_busy: live.agent_on_call,
             ..ChatStatus::default()
         },
         State::WrapUp | State::Closed | State::Unspecified => ended(),
@@ -67,8 +68,11 @@ fn message(stored: ConversationMessage, title_of: &impl Fn(&str) -> String) -> O
         Kind::CustomerLeft => ("ended", own_id(&stored.id)),
         Kind::Rating => ("rating", ""),
         Kind::Reply | Kind::AutoReply => ("agent", ""),
-        Kind::Note | Kind::Automatic | Kind::Unspecified => return None,
+        Kind::Note | Kind::Forward | Kind::Automatic | Kind::Unspecified => return None,
     };
+    if stored.removed {
+        return None;
+    }
     Some(ChatMessage {
         number: stored.number,
         kind: kind.to_owned(),

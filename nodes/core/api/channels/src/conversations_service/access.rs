@@ -1,8 +1,12 @@
 //! Decides who may read and write a conversation, and audits those who read along.
 
+use cluster_version::Feature;
 use node_api::{access_control::TenantAccessLevel, read_audit::AuditedRead};
 use node_api_history::history_service::visibility;
-use proto::v1::{ConversationState, HistoryVisibility, LiveConversation, SearchContactsRequest};
+use proto::v1::{
+    Channel, ConversationState, HistoryVisibility, Inbox, LiveConversation, SearchContactsRequest,
+    document::Kind,
+};
 use tonic::{Request, Status};
 
 use super::{Client, ConversationsService, header_range};
@@ -24,6 +28,45 @@ impl Client {
             _ if self.access.owns_queue(&live.queue) => true,
             "" => !self.is_agent() && self.access.controls_queue(&live.queue),
             agent => self.access.has_agent(agent),
+        }
+    }
+
+    /// Returns the queues whose waiting conversations the logged-in user may read and take.
+    pub(super) fn pickable_queues(&self) -> Vec<String> {
+        let has_picking = Feature::ConversationTurns.is_enabled(self.tenant.cluster_version);
+        let Some(user) = self.user.as_ref().filter(|_| has_picking) else { return Vec::new() };
+        let allows_picking = |name: &&str| {
+            user.queue(name).is_some_and(|it| it.channel() != Channel::Voice && !it.disable_picking)
+        };
+        self.served_queues().filter(allows_picking).map(str::to_owned).collect()
+    }
+
+    /// Returns the queues that the logged-in user serves as an agent.
+    pub(super) fn served_queues(&self) -> impl Iterator<Item = &str> {
+        let documents = &self.tenant.documents;
+        let tenant = self.tenant.name.wire_name();
+        let document = self.user.as_ref().and_then(|it| documents.find("Agent", tenant, &it.name));
+        let own = document.and_then(|document| match &document.kind {
+            Some(Kind::Agent(agent)) => Some(&agent.queues),
+            _ => None,
+        });
+        let own = own.into_iter().flatten().map(|member| member.queue.as_str());
+        let resolved = self.user.iter().filter(|_| self.is_agent()).flat_map(|user| user.queues());
+        own.chain(resolved.map(String::as_str))
+    }
+
+    pub(super) fn may_pick(&self, live: &LiveConversation) -> bool {
+        live.state() == ConversationState::Queued && self.pickable_queues().contains(&live.queue)
+    }
+
+    /// Requires that the client looks after an inbox as a whole.
+    pub(super) fn require_inbox(&self, inbox: &Inbox) -> Result<(), Status> {
+        let queue = inbox.route.as_ref().map_or("", |route| &route.queue);
+        let is_own =
+            self.access.controls_queue(queue) && self.access.may_read("Inbox", &inbox.name);
+        match is_own || self.access.owns("Inbox", &inbox.name) {
+            true => Ok(()),
+            false => self.access.require_whole_tenant("the queue of that inbox"),
         }
     }
 
@@ -83,7 +126,7 @@ impl ConversationsService {
         live: Option<&LiveConversation>,
     ) -> Result<Option<u32>, Status> {
         if matches!(client.access, TenantAccessLevel::All)
-            || live.is_some_and(|live| client.controls(live))
+            || live.is_some_and(|live| client.controls(live) || client.may_pick(live))
         {
             return Ok(Some(u32::MAX));
         }
@@ -107,8 +150,8 @@ impl ConversationsService {
         Ok(page.contacts.iter().map(|contact| contact.last_message).max())
     }
 
-    /// Returns the limits of the client's searches. An agent does not find the conversations that
-    /// wait in their queues.
+    /// Returns the limits of the client's access to stored conversations. An agent does not get those
+    /// that have ended in their queues without an agent.
     pub(super) async fn visibility(&self, client: &Client) -> Option<HistoryVisibility> {
         let mut visibility = visibility(&self.history.queries, &client.access).await?;
         if client.is_agent() {

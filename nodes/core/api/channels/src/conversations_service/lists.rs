@@ -5,9 +5,10 @@ use node_api::{access_control::TenantAccessLevel, page_tokens, read_audit::Audit
 use node_api_history::history_service::query_planning::check_texts;
 use node_tasks::conversation_hub::set_live_state;
 use proto::v1::{
-    ConversationSearch, CustomerAddresses, Document, ListOpenConversationsRequest,
-    ListOpenConversationsResponse, LiveConversationQuery, OpenConversation, SavedReplyInfo,
-    SearchConversationsRequest, SearchConversationsResponse, document::Kind,
+    ConversationSearch, ConversationState, CustomerAddresses, Document,
+    ListOpenConversationsRequest, ListOpenConversationsResponse, LiveConversationQuery,
+    OpenConversation, SavedReplyInfo, SearchConversationsRequest, SearchConversationsResponse,
+    document::Kind,
 };
 use tonic::{Request, Status};
 
@@ -39,7 +40,10 @@ impl ConversationsService {
             let read = AuditedRead { method, subject, object, is_always_recorded: has_words };
             self.reads.record(request, read).await?;
         }
-        let visibility = self.visibility(client).await;
+        let mut visibility = self.visibility(client).await;
+        if let Some(visibility) = &mut visibility {
+            visibility.pickable_queues = client.pickable_queues();
+        }
         let (mut conversations, next) =
             self.hubs.run_task(&client.tenant, visibility, conversations::Search(search)).await?;
 
@@ -50,8 +54,13 @@ impl ConversationsService {
             // After a transfer, the previous agent finds the conversation only when it is closed.
             conversations.retain_mut(|conversation| {
                 let live = open.iter().find(|live| live.id == conversation.id);
+                // The stored state lags, and its being queued may be why the agent has found it.
+                let was_queued = conversation.state() == ConversationState::Queued;
                 set_live_state(conversation, live);
-                live.is_none_or(|live| client.controls(live))
+                match live {
+                    Some(live) => client.controls(live) || client.may_pick(live),
+                    None => !(was_queued && client.is_agent()),
+                }
             });
         }
         let next_page_token = page_tokens::next(SEARCH, next);
@@ -135,8 +144,14 @@ fn open_query(
     client: &Client,
     request: ListOpenConversationsRequest,
 ) -> Result<LiveConversationQuery, Status> {
-    let ListOpenConversationsRequest { queues, agent, states, page_size: size, page_token } =
-        request;
+    let ListOpenConversationsRequest {
+        queues,
+        agent,
+        states,
+        page_size: size,
+        page_token,
+        pickable,
+    } = request;
     let offset = if page_token.is_empty() { Some(0) } else { page_token.parse::<u32>().ok() };
     let offset = offset.filter(|offset| *offset <= OFFSET_MAX).ok_or_else(|| {
         Status::invalid_argument(
@@ -147,6 +162,11 @@ fn open_query(
     let mut query = LiveConversationQuery { queues, states, offset, limit, ..Default::default() };
 
     match &client.access {
+        _ if pickable => {
+            // With `agents_or_queued`, a user without such queues gets nothing rather than everything.
+            query.only_queues = std::mem::replace(&mut query.queues, client.pickable_queues());
+            (query.agents_or_queued, query.states) = (true, Vec::new());
+        }
         _ if !agent.is_empty() => {
             client.access.require_agent(&agent)?;
             query.agents.push(agent);

@@ -14,13 +14,14 @@ use proto::v1::{
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
-use super::{Client, ConversationsService};
+use super::{Client, ConversationsService, outbound::recipients};
 
 /// How long a node waits for a configuration that the directory's leader has already.
 const CATCH_UP_TIME: Duration = Duration::from_secs(2);
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(20);
 /// How far back a retry is recognised after its sender has lost the conversation.
 const RETRIED_MESSAGES_MAX: u32 = 50;
+const NOTICES_MAX: usize = 10;
 
 impl ConversationsService {
     pub(super) async fn post(
@@ -38,15 +39,15 @@ impl ConversationsService {
             email,
             phone,
             subject,
+            notices,
         } = request;
         let tenant = Box::pin(self.wait_for_inbox(client.tenant, &inbox)).await?;
+        let client = Client { tenant, ..client };
+        let tenant = &client.tenant;
         let missing = || not_found_status("inbox", &inbox, "get inboxes");
-        let new = tenant.new_message(tenant.inbox(&inbox).ok_or_else(missing)?);
-        let is_own =
-            client.access.controls_queue(&new.queue) && client.access.may_read("Inbox", &inbox);
-        if !is_own && !client.access.owns("Inbox", &inbox) {
-            client.access.require_whole_tenant("the queue of that inbox")?;
-        }
+        let found = tenant.inbox(&inbox).ok_or_else(missing)?;
+        client.require_inbox(found)?;
+        let new = tenant.new_message(found);
         if new.inbox_type() != InboxType::Api {
             return Err(Status::failed_precondition(format!(
                 "the inbox {inbox:?} takes no messages from the API; post to one with `type: api`"
@@ -68,12 +69,17 @@ impl ConversationsService {
         // A supervisor of teams could type any customer's addresses, and then take the conversation.
         let verified = client.user.is_none() || matches!(client.access, TenantAccessLevel::All);
         let customer = Customer { address: from, name, email, phone, external_id, verified };
-        let mut message = compose(ConversationMessageKind::Customer, id, text, attachments)?;
+        if notices.len() > NOTICES_MAX {
+            return Err(Status::invalid_argument(format!("notices: give at most {NOTICES_MAX}")));
+        }
+        let message = ConversationMessage { notices, ..ConversationMessage::default() };
+        let mut message =
+            fill(message, ConversationMessageKind::Customer, (id, text, attachments))?;
         if !subject.is_empty() {
             message.email = Some(EmailDetails { subject, ..EmailDetails::default() });
         }
         let new = NewMessage { customer: Some(customer), message: Some(message), ..new };
-        self.append(&tenant, new).await
+        self.append(tenant, new).await
     }
 
     pub(super) async fn send(
@@ -81,11 +87,15 @@ impl ConversationsService {
         client: &Client,
         request: SendConversationMessageRequest,
     ) -> Result<MessageReceipt, Status> {
-        let SendConversationMessageRequest { conversation_id, id, text, note, attachments } =
-            request;
-        let kind =
-            if note { ConversationMessageKind::Note } else { ConversationMessageKind::Reply };
-        let message = client.sign(compose(kind, id, text, attachments)?);
+        let SendConversationMessageRequest { conversation_id, note, forward, to, cc, .. } = request;
+        let kind = match (note, forward) {
+            (true, _) => ConversationMessageKind::Note,
+            (false, 0) => ConversationMessageKind::Reply,
+            (false, _) => ConversationMessageKind::Forward,
+        };
+        let message = ConversationMessage { refers_to: forward, ..ConversationMessage::default() };
+        let content = (request.id, request.text, request.attachments);
+        let mut message = client.sign(fill(message, kind, content)?);
 
         let live = self.live(client, conversation_id).await?;
         let name = match &live {
@@ -98,24 +108,48 @@ impl ConversationsService {
             return Box::pin(earlier).await?.ok_or(refusal);
         }
 
-        let new = match client.tenant.inbox(&name) {
-            Some(inbox) => client.tenant.new_message(inbox),
-            None if note => NewMessage { inbox: name, ..NewMessage::default() },
-            None => {
-                return Err(Status::failed_precondition(format!(
-                    "the inbox {name:?} has been deleted, so the reply cannot be delivered"
-                )));
-            }
-        };
-        if !note && new.inbox_type() == InboxType::Sms {
-            if !message.attachments.is_empty() {
-                let problem = "attachments: an SMS cannot have any; send a link instead";
-                return Err(Status::invalid_argument(problem));
-            }
-            count_segments(&message.text).map_err(Status::invalid_argument)?;
+        let inbox = client.tenant.inbox(&name);
+        if !note && inbox.is_none() {
+            return Err(Status::failed_precondition(format!(
+                "the inbox {name:?} has been deleted, so the reply cannot be delivered"
+            )));
         }
-        let new = NewMessage { conversation: conversation_id, message: Some(message), ..new };
-        self.append(&client.tenant, new).await
+        if !note && inbox.is_some_and(|inbox| inbox.r#type() == InboxType::Sms) {
+            check_sms(&message)?;
+        }
+        if forward != 0 || !to.is_empty() || !cc.is_empty() {
+            client.require_turns("choosing recipients")?;
+            let inbox = inbox.filter(|inbox| !note && inbox.r#type() == InboxType::Email);
+            let inbox = inbox.ok_or_else(|| {
+                Status::invalid_argument("only an e-mail has to, cc and forward; leave them out")
+            })?;
+            let (to, cc) = recipients(inbox, &to, &cc)?;
+            if forward != 0 {
+                Box::pin(self.check_forward(client, conversation_id, forward, &to)).await?;
+            }
+            message.email = Some(EmailDetails { to, cc, ..EmailDetails::default() });
+        }
+        self.append(&client.tenant, client.message_in(conversation_id, &name, message)).await
+    }
+
+    /// A note is for colleagues only, so it cannot be forwarded.
+    async fn check_forward(
+        &self,
+        client: &Client,
+        conversation: u64,
+        number: u32,
+        to: &[String],
+    ) -> Result<(), Status> {
+        if to.is_empty() {
+            return Err(Status::invalid_argument("to is empty; a forward needs a recipient"));
+        }
+        let range = MessageRange { conversation, after: number - 1, limit: 1 };
+        let stored = repeatable(self.hubs.read(&client.tenant, None, vec![range])).await?;
+        let mut messages = stored.iter().flat_map(|stored| &stored.messages);
+        match messages.any(|it| it.kind() != ConversationMessageKind::Note && !it.removed) {
+            true => Ok(()),
+            false => Err(Status::invalid_argument("forward: that is not the number of an e-mail")),
+        }
     }
 
     /// Returns the receipt of the client's own message with this ID, if it is among the latest.
@@ -174,14 +208,23 @@ impl Client {
     }
 }
 
-/// Builds a message from the fields that a client may set.
-fn compose(
+/// Checks a message that leaves by SMS.
+pub(super) fn check_sms(message: &ConversationMessage) -> Result<(), Status> {
+    if !message.attachments.is_empty() {
+        let problem = "attachments: an SMS cannot have any; send a link instead";
+        return Err(Status::invalid_argument(problem));
+    }
+    count_segments(&message.text).map(drop).map_err(Status::invalid_argument)
+}
+
+/// Adds the ID, the text and the files that a client has sent to a message.
+pub(super) fn fill(
+    message: ConversationMessage,
     kind: ConversationMessageKind,
-    id: String,
-    text: String,
-    attachments: Vec<ConversationAttachment>,
+    (id, text, attachments): (String, String, Vec<ConversationAttachment>),
 ) -> Result<ConversationMessage, Status> {
-    if text.trim().is_empty() && attachments.is_empty() {
+    let has_other_content = message.refers_to != 0 || !message.notices.is_empty();
+    if text.trim().is_empty() && attachments.is_empty() && !has_other_content {
         return Err(Status::invalid_argument("the message is empty; give a text or an attachment"));
     }
     if attachments.iter().any(|file| file.name.trim().is_empty()) {
@@ -190,8 +233,9 @@ fn compose(
     let attach = |file: ConversationAttachment| ConversationAttachment {
         size: file.data.len() as u64,
         content_id: String::new(),
+        removed: false,
         ..file
     };
     let attachments = attachments.into_iter().map(attach).collect();
-    Ok(ConversationMessage { id, kind: kind.into(), text, attachments, ..Default::default() })
+    Ok(ConversationMessage { id, kind: kind.into(), text, attachments, ..message })
 }

@@ -15,6 +15,9 @@ use super::twilio_signature;
 
 /// A shorter key could be guessed, so it matches nothing.
 const KEY_CHARS_MIN: usize = 16;
+/// Twilio's limit for the files of one message.
+const MEDIA_MAX: usize = 10;
+const URL_CHARS_MAX: usize = 2_000;
 const UNDELIVERED: [&str; 4] = ["undelivered", "failed", "rejected", "expired"];
 
 /// Returns the fields of a callback that has the provider's key or signature.
@@ -60,6 +63,9 @@ pub(super) fn interpret(
             return Err(missing(&settings.from_field));
         }
         let text = fields.get(&settings.text_field).ok_or_else(|| missing(&settings.text_field))?;
+        let media = (0..MEDIA_MAX).map(|index| format!("{}{index}", settings.media_field));
+        let media = media.filter_map(|name| fields.get(&name).filter(|_| name.len() > 1));
+        let media_urls = media.map(|url| url.chars().take(URL_CHARS_MAX).collect()).collect();
         let keyword = field(&settings.keyword_field).to_uppercase();
         let intent = match (keyword.as_str(), classify(text, &provider)) {
             ("STOP", _) => SmsIntent::OptOut,
@@ -75,6 +81,7 @@ pub(super) fn interpret(
             text: text.clone(),
             intent: intent.into(),
             is_answered: !keyword.is_empty(),
+            media_urls,
             ..SmsInbound::default()
         })));
     }

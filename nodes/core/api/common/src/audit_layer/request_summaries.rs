@@ -49,6 +49,17 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
             change_agents(&request.agents, action.trim_end(), &request.by)
         }
         AuditedRequest::ConversationsActOnConversation(request) => act_on_conversation(request),
+        AuditedRequest::ConversationsActOnConversations(request) => act_on_conversations(request),
+        AuditedRequest::ConversationsRemoveMessageContent(request) => {
+            let part = request.attachment.map(|index| format!("attachment {index} of "));
+            let id = request.conversation_id;
+            let part = part.unwrap_or_default();
+            let number = request.number;
+            summary(format!("conversation {id:016x}: remove {part}message {number}"), "")
+        }
+        AuditedRequest::ErasureEraseConversation(request) => {
+            summary(format!("conversation {:016x}: erase", request.conversation_id), "")
+        }
         AuditedRequest::MessagesChange(request) => change_voicemail(request),
         AuditedRequest::ClusterChangeNode(request) => change_node(request),
 
@@ -123,6 +134,15 @@ fn hang_up_call(request: &HangUpCallRequest) -> AuditRequestSummary {
 /// Returns a command's name with spaces instead of underscores.
 fn command_name(kind: &Kind) -> String {
     kind.field().replace('_', " ")
+}
+
+/// Each conversation's own history names the user, so the record only counts them.
+fn act_on_conversations(request: &proto::v1::ActOnConversationsRequest) -> AuditRequestSummary {
+    let count = request.conversation_ids.len();
+    match request.to_queue.as_str() {
+        "" => summary(format!("close {count} conversations"), ""),
+        queue => summary(format!("transfer {count} conversations to queue {queue}"), ""),
+    }
 }
 
 /// Summarises an action on a conversation, without its note.
@@ -303,8 +323,15 @@ mod tests {
             "PreviewSpeech",
             "ServerReflectionInfo",
         ];
-        // A conversation stores each message with its author and its time, and typing is not stored.
-        let messages = ["PostInboxMessage", "SendConversationMessage", "SetTyping"];
+        // A conversation stores each message with its author and its time, and presence is not stored.
+        let messages = [
+            "PostInboxMessage",
+            "SendConversationMessage",
+            "StartConversation",
+            "ReportMessageDelivery",
+            "SetTyping",
+            "KeepTextClientAlive",
+        ];
         for (method, roles) in rbac::method_roles() {
             let is_user_method =
                 mtls::AccessRole::USER_ROLES.into_iter().any(|role| roles.contains(role));

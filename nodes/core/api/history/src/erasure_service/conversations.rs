@@ -56,7 +56,7 @@ pub(super) fn selection(request: &ErasureRequest) -> Result<Option<EraseConversa
     let customer =
         CustomerAddresses { emails: list(email), external_ids: list(id), phones: Vec::new() };
     let conversations = Vec::from_iter(Some(request.conversation).filter(|id| *id != 0));
-    Ok(Some(EraseConversations { customer: Some(customer), conversations, dry_run: false }))
+    Ok(Some(EraseConversations { customer: Some(customer), conversations, ..Default::default() }))
 }
 
 /// Selects the conversations of a phone number.

@@ -2,7 +2,7 @@
 
 use api_types::{GONE_METADATA, worker_tasks::history};
 use node_api::page_tokens;
-use proto::v1::{HistoryPagePosition, ListContactChangesRequest};
+use proto::v1::{ChannelFilter, HistoryPagePosition, ListContactChangesRequest};
 use tonic::{Status, metadata::MetadataValue};
 
 use super::query_planning::{Plan, QueryPlanner, list_page_size};
@@ -24,8 +24,14 @@ impl QueryPlanner {
         )
     }
 
-    pub(super) fn encode_cursor(&self, cursor: &HistoryPagePosition) -> String {
-        page_tokens::encode(&self.feed_name(), cursor)
+    /// A cursor names its `channel`, because it would skip the earlier contacts of another. Without one,
+    /// it has the form that cluster version 15 reads.
+    pub(super) fn encode_cursor(
+        &self,
+        cursor: &HistoryPagePosition,
+        channel: Option<ChannelFilter>,
+    ) -> String {
+        page_tokens::encode(&self.feed_name(channel), cursor)
     }
 
     /// Returns the error for a cursor whose change the database does not have.
@@ -46,14 +52,20 @@ impl QueryPlanner {
         &self,
         request: &ListContactChangesRequest,
     ) -> Result<Option<HistoryPagePosition>, String> {
-        page_tokens::decode(&self.feed_name(), &request.cursor).map_err(|_| {
-            "cursor: the cursor is invalid or belongs to another tenant; pass the next_cursor of \
-             the previous response unchanged, or omit it to start at the beginning"
+        let decode = |channel| page_tokens::decode(&self.feed_name(channel), &request.cursor);
+        decode(Some(request.channel())).or_else(|_| decode(None)).map_err(|_| {
+            "cursor: the cursor is invalid, or belongs to another tenant or channel; pass the \
+             next_cursor of the previous response unchanged, or omit it to start at the beginning"
                 .to_owned()
         })
     }
 
-    fn feed_name(&self) -> String {
-        format!("changes of {}", self.tenant.display_name())
+    fn feed_name(&self, channel: Option<ChannelFilter>) -> String {
+        let channel = channel.map(|it| match it {
+            ChannelFilter::Unspecified => ChannelFilter::Voice,
+            other => other,
+        });
+        let suffix = channel.map(|it| format!(" {}", it.as_str_name())).unwrap_or_default();
+        format!("changes of {}{suffix}", self.tenant.display_name())
     }
 }

@@ -24,12 +24,12 @@ impl_to_json! { Customer =>
     address, name: Nullable, email: Nullable, phone: Nullable, external_id: Nullable, verified,
 }
 
-impl_to_json! { ConversationAttachment => name, content_type: Nullable, size }
+impl_to_json! { ConversationAttachment => name, content_type: Nullable, size, removed }
 
 impl_to_json! { ConversationMessage as it =>
     number, id, kind = it.kind().word(), author: Nullable, sent_at_ms = it.sent_ms, text,
     attachments, notices, delivery: Nullable = it.delivery().word(), delivery_error: Nullable,
-    rating: Nullable,
+    rating: Nullable, event: Nullable = it.event().word(), removed,
 }
 
 impl_to_json! { Conversation as it =>
@@ -45,7 +45,7 @@ impl ToJson for OpenConversation {
             id: Hex, inbox, channel = it.channel().word(), state = it.state().word(), queue,
             agent: Nullable, priority, position: Nullable, customer = self.customer,
             subject: Nullable = self.subject, last_message, started_at_ms = it.started_ms, since_ms,
-            unanswered_since_ms: Nullable,
+            unanswered_since_ms: Nullable, follow_up_at_ms: Nullable = it.follow_up_ms, customer_away,
         }
     }
 }
@@ -116,11 +116,17 @@ fn draw_message(message: &ConversationMessage, page: &mut TextOutputBuffer) {
     page.line(format!("{number}. {time}  {}", details.join(", ")));
 
     message.text.lines().for_each(|line| page.line(format!("    {line}")));
+    if message.removed {
+        page.line("  Notice: A supervisor has removed this message.");
+    }
     if message.rating > 0 {
         page.line(format!("  Rating: {} of 5", message.rating));
     }
     for (index, file) in message.attachments.iter().enumerate() {
-        page.line(format!("  Attachment {index}: {} ({} bytes)", file.name, file.size));
+        page.line(match file.removed {
+            true => format!("  Attachment {index} was removed"),
+            false => format!("  Attachment {index}: {} ({} bytes)", file.name, file.size),
+        });
     }
     for notice in message.notices.iter().chain(non_empty(&message.delivery_error)) {
         page.line(format!("  Notice: {notice}"));

@@ -8,8 +8,8 @@ use api_types::{
     message_limits::{CONVERSATION_ATTACHMENT_BYTES_MAX, CONVERSATION_MESSAGES_MAX},
     v1::{
         AttachmentObject, Conversation, ConversationMessage, ConversationMessageKind as Kind,
-        ConversationState, InboxType, JournalConversation, JournalMessage, MessageDeliveryState,
-        MessageFingerprint, MessageJournalEntry, NewMessage, StoredMessage,
+        ConversationNoteEvent, ConversationState, InboxType, JournalConversation, JournalMessage,
+        MessageDeliveryState, MessageFingerprint, MessageJournalEntry, NewMessage, StoredMessage,
     },
 };
 use ring::hmac;
@@ -19,6 +19,7 @@ use crate::{
     Error, Transaction, Value,
     columns::{call_id, stored_name},
     conversations::{
+        blocked_senders::blocked_among,
         email_threads::ReplyId,
         journal::JournalTransaction,
         rows::{ROUTED_CONVERSATIONS, RoutedConversation},
@@ -30,6 +31,8 @@ use crate::{
 };
 
 const FINGERPRINT_BYTES: usize = 16;
+/// How many other recipients of an e-mail can join its thread.
+const PARTICIPANTS_MAX: usize = 20;
 /// The most by which two workers' times are taken to differ.
 const CLOCK_SKEW_MS_MAX: u64 = 60_000;
 
@@ -38,6 +41,7 @@ pub(super) const ALL_MESSAGES_MAX: u32 = 2 * CONVERSATION_MESSAGES_MAX;
 /// Limits the acknowledgements that forged senders can cause.
 const ACKNOWLEDGEMENTS_PER_HOUR_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
+const BLOCKED: &str = "The sender is blocked, so this message was not routed.";
 
 sql_row! {
     struct FingerprintRow {
@@ -72,6 +76,8 @@ pub(super) struct Planner<'a> {
     pub(super) conversations: HashMap<u64, PlannedConversation>,
     /// The latest conversation, or 0, of each sender who has been looked up.
     pub(super) latest: HashMap<Sender, u64>,
+    /// The blocked ones among the senders.
+    blocked: BTreeSet<Sender>,
     /// The acknowledgements of the last hour, for each inbox that has been looked up.
     acknowledgements: HashMap<String, u64>,
     pub(super) entry: MessageJournalEntry,
@@ -87,18 +93,20 @@ impl<'a> Planner<'a> {
             fingerprints: HashMap::new(),
             conversations: HashMap::new(),
             latest: HashMap::new(),
+            blocked: BTreeSet::new(),
             acknowledgements: HashMap::new(),
             entry: MessageJournalEntry::default(),
         }
     }
 
-    /// Reads what the messages need, with at most three statements.
+    /// Reads what the messages need, with at most four statements.
     pub(super) async fn preload(&mut self, uploads: &[&Upload]) -> Result<(), Error> {
         let (mut hashes, mut ids, mut senders) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for Upload { new, .. } in uploads {
             hashes.push(vec![Value::from(to_hex(&self.id_fingerprint(new)))]);
             for reference in references(new) {
                 hashes.push(vec![to_hex(&self.email_fingerprint(new, reference)).into()]);
+                hashes.push(vec![to_hex(&self.server_id_fingerprint(reference)).into()]);
                 ids.extend(ReplyId::parse(reference).map(|reply| reply.conversation));
             }
             if new.conversation != 0 {
@@ -113,6 +121,12 @@ impl<'a> Planner<'a> {
             ids.insert(row.conversation);
             self.fingerprints.insert(row.hash, (row.conversation, row.number));
         }
+
+        let is_customers =
+            |new: &&NewMessage| new.message.as_ref().is_some_and(|it| it.kind() == Kind::Customer);
+        let customers =
+            uploads.iter().map(|upload| &upload.new).filter(is_customers).map(sender).collect();
+        self.blocked.extend(blocked_among(self.tx, self.tenant, customers).await?);
 
         self.load(ids, senders).await
     }
@@ -162,10 +176,19 @@ impl<'a> Planner<'a> {
     pub(super) async fn add(&mut self, upload: &Upload) -> Result<StoredMessage, Error> {
         let new = &upload.new;
         let mut message = new.message.clone().unwrap_or_default();
-        let (kind, hash) = (message.kind(), self.id_fingerprint(new));
+        let hash = self.id_fingerprint(new);
         if let Some(&(conversation, number)) = self.fingerprints.get(&hash) {
             return Ok(duplicate(conversation, number));
         }
+        if needs_turns(new, &message) && !self.tx.has_conversation_turns() {
+            return Ok(refused("the history database is still being upgraded; try again later"));
+        }
+        let (inbox, address) = sender(new);
+        if message.kind() == Kind::Customer && self.blocked.contains(&sender(new)) {
+            message.set_kind(Kind::Automatic);
+            message.notices.push(BLOCKED.to_owned());
+        }
+        let kind = message.kind();
 
         let (id, is_new) = match self.find_target(new, &message).await? {
             Target::Existing(id) => (id, false),
@@ -177,12 +200,22 @@ impl<'a> Planner<'a> {
             Target::Refused(reason) => return Ok(refused(reason)),
         };
         if let Some(outcome) = self.check(id, &message).await? {
+            if is_new {
+                self.latest.remove(&sender(new));
+            }
             return Ok(outcome);
         }
+        if let Some(reason) = Box::pin(self.plan_event(id, new, &message)).await? {
+            return Ok(refused(reason));
+        }
 
+        // The other recipients of a customer's e-mail can answer it too.
         let mut hashes = vec![hash];
         if let Some(email) = message.email.as_ref().filter(|it| !it.message_id.is_empty()) {
-            hashes.push(self.email_fingerprint(new, &email.message_id));
+            let others = email.to.iter().chain(&email.cc).filter(|_| kind == Kind::Customer);
+            for address in [&address].into_iter().chain(others.take(PARTICIPANTS_MAX)) {
+                hashes.push(self.fingerprint(["email", &inbox, address, &email.message_id]));
+            }
         }
         message.id = stored_name(&message.id);
         let number = self.push(id, new, message, upload.objects.clone());
@@ -218,6 +251,12 @@ impl<'a> Planner<'a> {
         self.fingerprint(["email", &inbox, &address, message_id])
     }
 
+    /// Returns the fingerprint of the ID that a mail server gave to a reply, or of a `Message-ID` that
+    /// it made from that.
+    pub(super) fn server_id_fingerprint(&self, id: &str) -> Vec<u8> {
+        self.fingerprint(["server", "", "", id.split('@').next().unwrap_or_default()])
+    }
+
     fn id_fingerprint(&self, new: &NewMessage) -> Vec<u8> {
         let (inbox, address) = sender(new);
         let Some(message) = &new.message else { return Vec::new() };
@@ -245,8 +284,11 @@ impl<'a> Planner<'a> {
         let previous = self.latest.get(&sender(new)).and_then(|id| self.conversations.get(id));
         let started_ms =
             previous.map_or(0, |it| it.header.started_ms + 1).max(arrival_ms(new, self.now_ms));
-        let needs_agent = first.kind() == Kind::Customer;
-        let state = if needs_agent { ConversationState::Queued } else { ConversationState::Closed };
+        let state = match first.kind() {
+            Kind::Customer => ConversationState::Queued,
+            Kind::Reply => ConversationState::Active,
+            _ => ConversationState::Closed,
+        };
 
         let id = random_id()?;
         let header = Conversation {
@@ -291,8 +333,11 @@ impl<'a> Planner<'a> {
         }
 
         let (_, address) = found.sender();
-        if found.values.inbox_type() == InboxType::Email && !address.contains('@') {
-            let reason = "the e-mail has no valid sender, so it cannot be answered; close it";
+        let has_recipient = message.email.as_ref().is_some_and(|email| !email.to.is_empty());
+        if found.values.inbox_type() == InboxType::Email && !address.contains('@') && !has_recipient
+        {
+            let reason = "the e-mail has no valid sender, so it cannot be answered; change its \
+                customer, or close it";
             return Ok(Some(refused(reason)));
         }
         if found.values.inbox_type() != InboxType::Sms {
@@ -337,7 +382,11 @@ impl<'a> Planner<'a> {
             }
             Kind::Reply => values.last_replier.clone_from(&message.author),
             Kind::Rating => values.is_rated = true,
+            Kind::Note if message.event() == ConversationNoteEvent::ReplyFailed => {
+                stored.last_replier.clone_from(&values.last_replier);
+            }
             Kind::Note
+            | Kind::Forward
             | Kind::AutoReply
             | Kind::Automatic
             | Kind::CustomerLeft
@@ -352,7 +401,8 @@ impl<'a> Planner<'a> {
         }
         message.delivery_error.clear();
         message.number = header.last_message;
-        message.sent_ms = arrival_ms(new, header.updated_ms);
+        let arrival_ms = arrival_ms(new, header.updated_ms);
+        message.sent_ms = if is_inbound(kind) { arrival_ms } else { header.updated_ms };
         self.entry.messages.push(JournalMessage { message: Some(message), ..stored });
         header.last_message
     }
@@ -430,6 +480,13 @@ pub(super) fn references(new: &NewMessage) -> &[String] {
     let email = new.message.as_ref().and_then(|message| message.email.as_ref());
     let email = email.filter(|_| new.inbox_type() == InboxType::Email && new.conversation == 0);
     email.map(|email| email.references.as_slice()).unwrap_or_default()
+}
+
+/// Returns true for a message that a worker of cluster version 15 would misread.
+fn needs_turns(new: &NewMessage, message: &ConversationMessage) -> bool {
+    message.event() != ConversationNoteEvent::Unspecified
+        || message.kind() == Kind::Forward
+        || message.kind() == Kind::Reply && new.conversation == 0
 }
 
 /// Returns when a message arrived, which is before `now_ms` if it has waited for the database.

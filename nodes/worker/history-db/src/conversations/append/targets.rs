@@ -53,6 +53,10 @@ impl Planner<'_> {
             }
         }
 
+        if kind == Kind::Reply {
+            return self.target_of_first_reply(new).await;
+        }
+
         let found = match new.inbox_type() {
             _ if new.starts_conversation => None,
             InboxType::Email => self.find_thread(new, message).await?,
@@ -66,6 +70,20 @@ impl Planner<'_> {
             (None, Kind::Automatic) if answers_erased => Target::Discarded,
             (None, Kind::Customer | Kind::Automatic) => Target::New,
             (None, _) => Target::Refused(NOT_FOUND),
+        })
+    }
+
+    /// Only e-mail has threads. In another inbox, a new conversation would take the customer's answers
+    /// from an open one.
+    async fn target_of_first_reply(&mut self, new: &NewMessage) -> Result<Target, Error> {
+        self.load(BTreeSet::new(), BTreeSet::from([sender(new)])).await?;
+        let latest = self.latest.get(&sender(new)).and_then(|id| self.conversations.get(id));
+        let is_open = latest.is_some_and(|it| !has_ended(it));
+        Ok(match is_open && new.inbox_type() != InboxType::Email {
+            true => {
+                Target::Refused("the customer has an open conversation in this inbox; reply there")
+            }
+            false => Target::New,
         })
     }
 
@@ -83,15 +101,13 @@ impl Planner<'_> {
         }
 
         // The state comes from records, which may lag behind a message that has reopened it.
-        let has_ended =
-            matches!(latest.header.state(), ConversationState::WrapUp | ConversationState::Closed);
         let is_old = latest.changed_ms.max(latest.header.updated_ms) + REOPENING_MS < self.now_ms;
-        let is_over = kind == Kind::Customer && has_ended && is_old;
+        let is_over = kind == Kind::Customer && has_ended(latest) && is_old;
         Ok((!is_over).then_some(latest.header.id))
     }
 
-    /// Returns the conversation of the latest e-mail that a message refers to, if both have the same
-    /// sender and topic. A bounce or an automatic answer to a reply can come from any address.
+    /// Returns the conversation of the latest e-mail that a message refers to, if it has the same topic
+    /// and its sender took part. A bounce or an automatic answer to a reply can come from any address.
     async fn find_thread(
         &mut self,
         new: &NewMessage,
@@ -99,32 +115,40 @@ impl Planner<'_> {
     ) -> Result<Option<u64>, Error> {
         let kind = message.kind();
         let subject = message.email.as_ref().map_or("", |email| email.subject.as_str());
+        let (_, address) = sender(new);
+        let is_bounce = message.delivery() == MessageDeliveryState::Failed;
         for reference in references(new).iter().rev() {
-            let reply = ReplyId::parse(reference);
-            let id = match reply {
-                Some(reply) => Some(reply.conversation),
-                None => {
-                    self.fingerprints.get(&self.email_fingerprint(new, reference)).map(|it| it.0)
-                }
-            };
+            let reply = self.referenced_reply(reference).await?;
+            let received = self.fingerprints.get(&self.email_fingerprint(new, reference)).copied();
+            let id = reply.as_ref().map(|(id, _)| *id).or(received.map(|(id, _)| id));
             let Some(found) = id.and_then(|id| self.conversations.get(&id)) else { continue };
             if found.header.inbox != new.inbox {
                 continue;
             }
+
             let id = found.header.id;
             let has_room = !is_full(found, kind) && found.has_room_for_attachments(message);
             let is_automatic = kind == Kind::Automatic;
             // Anybody can name the customer in `Reply-To`, which leaves their e-mail unverified.
             let [was_verified, is_verified] = [&found.header.customer, &new.customer]
                 .map(|customer| customer.as_ref().is_some_and(|it| it.verified));
-            let is_own = found.is_from(new)
-                && (is_verified || !was_verified)
+            let sent_to = reply.as_ref().and_then(|(_, reply)| reply.email.as_ref());
+            let has_taken_part = found.is_from(new)
+                || received.is_some()
+                || sent_to.is_some_and(|it| it.to.contains(&address) || it.cc.contains(&address));
+            let is_own = has_taken_part
+                && (is_verified || !was_verified || is_bounce)
                 && (is_automatic || is_same_topic(&found.header.subject, subject));
 
-            let answers_reply = match reply {
-                Some(reply) if is_automatic => self.record_answer(reply, message).await?,
-                _ => false,
-            };
+            let answers_reply = is_automatic && reply.is_some();
+            if is_bounce {
+                let reply = match (reply, received) {
+                    (Some((_, reply)), _) => Some(reply),
+                    (None, Some((_, number))) => self.last_reply_after(id, number).await?,
+                    (None, None) => None,
+                };
+                self.record_bounce(id, reply, message);
+            }
             if has_room && (is_own || answers_reply) {
                 return Ok(Some(id));
             }
@@ -132,32 +156,53 @@ impl Planner<'_> {
         Ok(None)
     }
 
-    /// Returns true if the reply exists. If its answer is a bounce, the reply has failed.
-    async fn record_answer(
+    /// Returns the reply that has this `Message-ID`, which a mail server may have replaced, with its
+    /// conversation.
+    async fn referenced_reply(
         &mut self,
-        id: ReplyId,
-        answer: &ConversationMessage,
-    ) -> Result<bool, Error> {
-        let (conversation, number) = (id.conversation, id.number);
-        let params = range_params(self.tenant, conversation, number, number);
-        let row: Option<MessageRow> = self.tx.fetch_optional(MESSAGE_RANGE, &params).await?;
-        let reply = row.map(public_message);
-        let Some(reply) = reply.filter(|it| id.names(it)) else {
-            return Ok(false);
+        reference: &str,
+    ) -> Result<Option<(u64, ConversationMessage)>, Error> {
+        let own = ReplyId::parse(reference);
+        let replaced = self.fingerprints.get(&self.server_id_fingerprint(reference)).copied();
+        let Some((id, number)) = own.map(|it| (it.conversation, it.number)).or(replaced) else {
+            return Ok(None);
         };
-
-        let state = MessageDeliveryState::Failed;
-        if answer.delivery() == state && may_follow(reply.delivery(), state) {
-            self.entry.deliveries.push(DeliveryChange {
-                conversation,
-                number,
-                state: state.into(),
-                error: answer.delivery_error.clone(),
-                retry_at_ms: 0,
-            });
-        }
-        Ok(true)
+        let reply = self.stored_message(id, number).await?;
+        Ok(reply.filter(|it| own.is_none_or(|own| own.names(it))).map(|reply| (id, reply)))
     }
+
+    /// Returns the reply that a bounce is about, if it names only the e-mail that the reply answered.
+    async fn last_reply_after(
+        &mut self,
+        id: u64,
+        number: u32,
+    ) -> Result<Option<ConversationMessage>, Error> {
+        let params = range_params(self.tenant, id, number + 1, u32::MAX);
+        let later: Vec<MessageRow> = self.tx.fetch_all(MESSAGE_RANGE, &params).await?;
+        let mut later = later.into_iter().map(public_message);
+        Ok(later.rfind(|message| message.delivery() == MessageDeliveryState::Sent))
+    }
+
+    fn record_bounce(
+        &mut self,
+        conversation: u64,
+        reply: Option<ConversationMessage>,
+        bounce: &ConversationMessage,
+    ) {
+        let state = MessageDeliveryState::Failed;
+        let Some(reply) = reply.filter(|reply| may_follow(reply.delivery(), state)) else { return };
+        self.entry.deliveries.push(DeliveryChange {
+            conversation,
+            number: reply.number,
+            state: state.into(),
+            error: bounce.delivery_error.clone(),
+            ..DeliveryChange::default()
+        });
+    }
+}
+
+fn has_ended(conversation: &PlannedConversation) -> bool {
+    matches!(conversation.header.state(), ConversationState::WrapUp | ConversationState::Closed)
 }
 
 /// Returns true if a message of this kind must look for another conversation.

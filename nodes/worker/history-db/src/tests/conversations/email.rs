@@ -90,7 +90,12 @@ pub(super) async fn replies_are_claimed_once_and_in_order(worker: &Worker) {
     assert_eq!(claim(worker).await[0].reply.text, "d");
     let messages = worker.messages(id).await;
     let states: Vec<&str> = messages.iter().map(|message| message.delivery().word()).collect();
-    assert_eq!(states, ["", "sent", "unknown", "failed", "sending"]);
+    assert_eq!(states, ["", "sent", "unknown", "failed", "sending", "", ""]);
+    assert_eq!(
+        [messages[5].refers_to, messages[6].refers_to].iter().sum::<u32>(),
+        3 + 4,
+        "each failure has a note"
+    );
 
     let cursor = MailboxCursor { last_uid: 7, ..MailboxCursor::default() };
     assert_eq!(worker.store.set_mailbox_cursor(worker.tenant(), "email", &cursor).await, Ok(()));

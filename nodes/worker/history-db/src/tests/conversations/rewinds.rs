@@ -138,7 +138,11 @@ async fn database_older_than_the_journal_skips_the_gap_and_sends_nothing_again()
     worker.objects.state().objects.clear();
     let updates =
         worker.sync(20_000, vec![api("bob", "2", "Again")]).await.updates.unwrap_or_default();
-    assert_eq!((updates.position, updates.updates.len()), (20_001, 1));
+    assert_eq!(
+        (updates.position, updates.updates.len()),
+        (20_002, 2),
+        "the unknown reply has a note"
+    );
     restore(&worker, 0).await;
     assert_eq!(worker.restarted().texts(later).await, ["Again"]);
 }

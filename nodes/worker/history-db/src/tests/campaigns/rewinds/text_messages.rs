@@ -33,7 +33,7 @@ impl Fixture<'_> {
         let (scope, now_ms) = (scope(), self.task.now_ms);
         let config =
             SmsProviderConfig { document: Some(provider()), revision: 1, error: String::new() };
-        let template = SmsTemplate { name: "reminder".into(), text: "Hello".into() };
+        let template = SmsTemplate { purpose: 0, name: "reminder".into(), text: "Hello".into() };
         let poll = SmsPoll { providers: vec![config], templates: vec![template] };
         let session = Box::pin(self.db.poll_sms(&scope, &poll, now_ms))
             .await
@@ -64,7 +64,8 @@ impl Fixture<'_> {
             provider: "carrier".into(),
             ..SmsMessage::default()
         };
-        let request = SmsEnqueue { message: Some(message), idempotency_key: contact.to_string() };
+        let request =
+            SmsEnqueue { purpose: 0, message: Some(message), idempotency_key: contact.to_string() };
         let sent = self.db.send_sms(&scope(), &request, self.task.now_ms).await;
         sent.expect("the database works").expect("the message is accepted");
     }

@@ -1,0 +1,2 @@
+var a=`@£$¥èéùìòÇ
+Øø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ !"#¤%&'()*+,-./0123456789:;<=>?¡ABCDEFGHIJKLMNOPQRSTUVWXYZÄÖÑÜ§¿abcdefghijklmnopqrstuvwxyzäöñüà`,r="\f^{}\\[~]|€";function l(g){let t=[...g],c=t.some(n=>!a.includes(n)&&!r.includes(n)),i=t.map(n=>c?n.length:r.includes(n)?2:1),[o,u]=c?[70,67]:[160,153],m=i.reduce((n,d)=>n+d,0)<=o?o:u,[e,s]=[1,0];for(let n of i)[e,s]=s+n>m?[e+1,n]:[e,s+n];return{segments:e,remaining:m-s}}export{l as a};
