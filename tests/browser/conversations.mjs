@@ -181,6 +181,7 @@ await runScenario(async () => {
   const drafts = () => anna.evaluate(() => Object.keys(localStorage).filter((key) => key.startsWith('conversation-draft')).length);
   assert.ok(await drafts() > 0);
   await button(anna, 'Log out').click();
+  await button(anna.getByRole('dialog'), 'Log out').click();
   await waitVisible(button(anna, 'Log in'));
   assert.equal(await drafts(), 0);
 

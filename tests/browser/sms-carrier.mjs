@@ -15,6 +15,9 @@ import * as twilio from './twilio-mock.mjs';
 /** @typedef {{ from: string, parts: string[], account?: string, only?: number }} Reply */
 
 const PASSWORD = 'hush';
+/** The other mandatory fields of `submit_sm` (SMPP 3.4, section 4.4.1). */
+const SUBMIT_FIELDS = ['service_type', 'source_addr_ton', 'source_addr_npi', 'dest_addr_ton', 'dest_addr_npi', 'esm_class', 'protocol_id', 'priority_flag',
+  'schedule_delivery_time', 'validity_period', 'registered_delivery', 'replace_if_present_flag', 'sm_default_msg_id'];
 
 /** @type {Record<'sessions' | 'submits' | 'requests' | 'twilio' | 'webhooks', unknown[]>} */
 const log = { sessions: [], submits: [], requests: [], twilio: twilio.messages, webhooks: [] };
@@ -50,7 +53,8 @@ function submit(session, pdu) {
   const { destination_addr: to, source_addr: from, data_coding: coding, short_message: { message, udh } } = pdu;
   const key = `${to} ${message}`;
   const isThrottled = to.endsWith('03') && !throttled.has(key);
-  log.submits.push({ to, from, coding, text: message, header: udh && [...udh[0]], throttled: isThrottled, at_ms: Date.now() });
+  const fields = Object.fromEntries(SUBMIT_FIELDS.map((name) => [name, pdu[name]]));
+  log.submits.push({ to, from, fields, coding, text: message, header: udh && [...udh[0]], throttled: isThrottled, at_ms: Date.now() });
   if (isThrottled) {
     throttled.add(key);
     session.send(pdu.response({ command_status: smpp.ESME_RTHROTTLED }));
@@ -114,6 +118,8 @@ const http = createServer(async (request, response) => {
     result = { sid: `SM${log.requests.length}` };
   } else if (request.url === twilio.MESSAGES_PATH) {
     [response.statusCode, result] = twilio.createMessage(request, body);
+  } else if (request.url?.startsWith(twilio.MEDIA_PATH)) {
+    return twilio.serveMedia(request, response);
   } else if (request.url === '/twilio-reply') {
     result = await twilio.deliverReply(JSON.parse(body));
   } else if (request.url === '/refuse-receiver') {

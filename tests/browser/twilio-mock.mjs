@@ -14,6 +14,7 @@ const REFUSALS = { 10: 21610, 11: 21211, 14: 21614 };
 const FINAL_STATUSES = { '06': { MessageStatus: 'undelivered', ErrorCode: '30006' }, '07': { MessageStatus: 'failed', ErrorCode: '21610' } };
 
 export const MESSAGES_PATH = `/2010-04-01/Accounts/${ACCOUNT}/Messages.json`;
+export const MEDIA_PATH = '/media/';
 /** The form of each request that had the right credentials. @type {Record<string, string>[]} */
 export const messages = [];
 
@@ -80,4 +81,16 @@ export function deliverReply({ url, fields, token }) {
   const sid = newSid();
   const common = { AccountSid: ACCOUNT, ApiVersion: '2010-04-01', MessageSid: sid, SmsSid: sid, SmsMessageSid: sid, SmsStatus: 'received' };
   return post(url, { ...common, To: NUMBER, NumMedia: '0', NumSegments: '1', FromCity: '', ...fields }, token);
+}
+
+/**
+ * Serves the picture of a multimedia message. Like Twilio, it redirects to a store that refuses the account's credentials.
+ * @param {import('node:http').IncomingMessage} request
+ * @param {import('node:http').ServerResponse} response
+ */
+export function serveMedia({ url, headers }, response) {
+  const [isStore, hasLogin] = [url === `${MEDIA_PATH}store`, headers.authorization === `Basic ${btoa(`${ACCOUNT}:${AUTH_TOKEN}`)}`];
+  if (isStore && !headers.authorization) response.writeHead(200, { 'content-type': 'image/png' }).end('a picture');
+  else if (!isStore && hasLogin) response.writeHead(307, { location: `${MEDIA_PATH}store` }).end();
+  else response.writeHead(403).end();
 }

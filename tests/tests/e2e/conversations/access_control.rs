@@ -10,8 +10,8 @@ use tests::{
 
 /// Anna is in Nora's team and serves `north`. Boris is in Sam's team and serves `south`.
 const CONFIG: &str = "\
-kind: Queue\nname: north\nchannel: chat\nwrap_up_seconds: 0\n---\n\
-kind: Queue\nname: south\nchannel: chat\nwrap_up_seconds: 0\n---\n\
+kind: Queue\nname: north\nchannel: chat\ndisable_picking: true\nwrap_up_seconds: 0\n---\n\
+kind: Queue\nname: south\nchannel: chat\ndisable_picking: true\nwrap_up_seconds: 0\n---\n\
 kind: Queue\nname: letters\nchannel: email\n---\n\
 kind: Inbox\nname: messenger\ntype: api\nroute: { queue: north }\n---\n\
 kind: Inbox\nname: tickets\ntype: api\nroute: { queue: letters }\n---\n\

@@ -2,6 +2,7 @@
 
 mod failures;
 mod logins;
+mod recipients;
 
 use std::{ops::Deref, time::Duration};
 

@@ -2,10 +2,12 @@
 
 mod access_control;
 mod api_inbox;
+mod backlog_load;
 mod customer_history;
 mod email_inbox;
 mod failures;
 mod message_storage;
 mod overview_guide;
 mod released_outputs;
+mod support_day;
 mod web_chat;

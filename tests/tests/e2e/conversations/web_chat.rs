@@ -3,6 +3,7 @@
 
 mod flood;
 mod load;
+mod presence;
 
 use std::{
     net::{Ipv4Addr, SocketAddr},

@@ -11,7 +11,7 @@ use tests::{
     processes::dev_cluster::DevClusterOptions,
 };
 
-use super::{ADA, BOB, CALLBACK_KEY, Centre, THROTTLED, column, examples, one_node};
+use super::{ADA, BOB, CALLBACK_KEY, Centre, THROTTLED, UNDELIVERABLE, column, examples, one_node};
 
 const HTTP_INBOX: &str =
     "{ kind: Inbox, name: web-number, type: sms, provider: web, route: { queue: texts } }";
@@ -108,7 +108,63 @@ fn customers_and_agents_exchange_sms_and_opt_outs_come_first() -> anyhow::Result
     let log = centre.cluster.query(&["sms", "list", "--number", THROTTLED])?;
     ensure!(log.as_array().is_some_and(|messages| messages.len() == 4), "{log}");
 
-    erase_across_channels(&centre, &api, &ada, &throttled)
+    erase_across_channels(&centre, &api, &ada, &throttled)?;
+    answer_listed_customers(&centre, &api)?;
+    receive_pictures(&centre, &api)
+}
+
+/// The do-not-call list stops what its entry covers, and never the answer to a customer's question.
+fn answer_listed_customers(centre: &Centre, api: &ConversationClient) -> anyhow::Result<()> {
+    let (cluster, [listed, marketing, leaver]) =
+        (&centre.cluster, ["+4915112340041", "+4915112340051", "+4915112340061"]);
+    cluster.query(&["do-not-call", "add", listed])?;
+    cluster.query(&["do-not-call", "add", marketing, "--marketing-only"])?;
+    let send =
+        |to, purpose| cluster.query(&["sms", "send", to, "Fraud alert", "--purpose", purpose]);
+    ensure!(send(marketing, "marketing").is_err() && send(listed, "service").is_err());
+    send(marketing, "service")?;
+    ensure!(centre.carrier.wait_for_submit(marketing)?["text"] == "Fraud alert");
+    let start =
+        |to| cluster.query(&["conversation", "start", "support-number", "--to", to, "Hello"]);
+    ensure!(start(listed).is_err() && start(UNDELIVERABLE).is_ok());
+
+    centre.carrier.reply(listed, &["My card was stolen"])?;
+    let id = conversation_of(api, listed).context("the question is not stored")?;
+    api.reply(&id, "r1", "We have blocked it.")?;
+    ensure!(centre.carrier.wait_for_submit(listed)?["text"] == "We have blocked it.");
+    centre.carrier.reply(listed, &["STOP"])?;
+    ensure!(api.reply(&id, "r2", "Anything else?").is_err(), "STOP was ignored");
+
+    // An opt-out in a sentence may say more, and an undelivered message needs an agent too.
+    centre.carrier.reply(leaver, &["I want to unsubscribe from the premium plan"])?;
+    for number in [leaver, UNDELIVERABLE] {
+        let id = conversation_of(api, number).context("the conversation is not stored")?;
+        api.wait_until(&id, "it is routed", |it| {
+            it["state"] == "queued" || it["state"] == "offered"
+        })?;
+    }
+    Ok(())
+}
+
+fn receive_pictures(centre: &Centre, api: &ConversationClient) -> anyhow::Result<()> {
+    let inbox = "{ kind: Inbox, name: pictures, type: sms, provider: twilio, mask_card_data: true, route: { queue: texts } }";
+    centre.cluster.apply(inbox)?;
+    let (from, own) = ("+12025550131", format!("http://{}/media/ME1", centre.carrier.http));
+    let foreign = format!("http://{}/", centre.desk);
+    let body = "Card 4111 1111 1111 1111";
+    centre.twilio_reply(&json!({ "From": from, "Body": body, "NumMedia": "2", "MediaUrl0": own, "MediaUrl1": foreign }))?;
+
+    let id = conversation_of(api, from).context("the message is not stored")?;
+    let message = api.conversation(&id)?["messages"][0].take();
+    ensure!(
+        message["attachments"][0]["name"] == "media-1.png"
+            && message["attachments"][0]["size"] == 9,
+        "{message}"
+    );
+    ensure!(message["notices"].to_string().contains("not on the provider's server"), "{message}");
+    let log = centre.cluster.query(&["sms", "list", "--number", from])?;
+    ensure!([&message, &log[0]].iter().all(|it| it["text"] == "Card **** **** **** 1111"), "{log}");
+    Ok(())
 }
 
 /// Erases a customer by an e-mail address that only a messenger has linked with their number.

@@ -185,13 +185,24 @@ fn send_over_smpp(centre: &Centre) -> anyhow::Result<()> {
     for (segment, number) in segments.iter().zip(1..) {
         let header = json!([0, 3, segments[0]["header"][2], 2, number]);
         ensure!(segment["header"] == header && segment["coding"] == 0, "{segment}");
-        ensure!(segment["from"] == "4930555000", "{segment}");
+        ensure!(
+            segment["from"] == "4930555000" && segment["fields"]["esm_class"] == 0x40,
+            "{segment}"
+        );
     }
     centre.wait(&undelivered, "/error", "the provider reported UNDELIV with error 011")?;
     centre.wait(&refused, "/error", "the SMSC returned ESME_RINVDSTADR (0x0b): invalid number")?;
     cluster.query_until(&["sms", "list", "--number", BOB], |it| it[0]["state"] == "delivered")?;
     let text = "Hello Bob, see you tomorrow. Reply STOP to opt out.";
-    ensure!(column(&carrier.submits(BOB)?, "text") == [text]);
+    let submits = carrier.submits(BOB)?;
+    ensure!(column(&submits, "text") == [text]);
+    let fields = json!({
+        "service_type": "", "source_addr_ton": 1, "source_addr_npi": 1, "dest_addr_ton": 1,
+        "dest_addr_npi": 1, "esm_class": 0, "protocol_id": 0, "priority_flag": 0,
+        "schedule_delivery_time": "", "validity_period": "", "registered_delivery": 1,
+        "replace_if_present_flag": 0, "sm_default_msg_id": 0,
+    });
+    ensure!(submits[0]["fields"] == fields, "{submits:?}");
 
     // Each segment is throttled once, and accepted once.
     centre.wait(&throttled, "/state", "delivered")?;

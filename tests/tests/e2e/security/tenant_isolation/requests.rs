@@ -276,7 +276,7 @@ pub(super) fn conversation_cases(
 ) -> anyhow::Result<Vec<(&'static str, Value)>> {
     let (id, call) = (decimal_id(conversation)?, decimal_id(call)?);
     let message = json!({ "inbox": "zebra-inbox", "from": "zebra", "id": "2", "text": "mine" });
-    let close = json!({ "conversation_id": id, "action": "CONVERSATION_ACTION_CLOSE" });
+    let act = |action: &str| json!({ "conversation_id": id, "action": format!("CONVERSATION_ACTION_{action}") });
     Ok(vec![
         ("Conversations/PostInboxMessage", message),
         ("Conversations/SearchConversations", json!({})),
@@ -289,11 +289,33 @@ pub(super) fn conversation_cases(
             json!({ "conversation_id": id, "id": "1", "text": "a" }),
         ),
         ("Conversations/SetTyping", json!({ "conversation_id": id })),
-        ("Conversations/ActOnConversation", close),
+        ("Conversations/ActOnConversation", act("CLOSE")),
         ("Conversations/GetConversationAttachment", json!({ "conversation_id": id, "number": 1 })),
         ("Conversations/ListCustomerContacts", json!({ "conversation_id": id })),
         ("Conversations/ListCustomerContacts", json!({ "call_id": call })),
         ("Conversations/ListSavedReplies", json!({})),
+        (
+            "Conversations/StartConversation",
+            json!({ "inbox": "zebra-inbox", "to": "zebra2", "id": "3", "text": "a" }),
+        ),
+        ("Conversations/ListOutboundInboxes", json!({})),
+        ("Conversations/ListOpenConversations", json!({ "pickable": true })),
+        ("Conversations/ActOnConversation", act("PICK")),
+        ("Conversations/ActOnConversation", act("REOPEN")),
+        ("Conversations/ActOnConversation", act("BLOCK_SENDER")),
+        (
+            "Conversations/ActOnConversations",
+            json!({ "conversation_ids": [id], "action": "CONVERSATION_ACTION_CLOSE" }),
+        ),
+        (
+            "Conversations/ReportMessageDelivery",
+            json!({ "conversation_id": id, "number": 1, "delivery": "MESSAGE_DELIVERY_STATE_FAILED" }),
+        ),
+        ("Conversations/RemoveMessageContent", json!({ "conversation_id": id, "number": 1 })),
+        ("Conversations/ListBlockedSenders", json!({})),
+        ("Conversations/UnblockSender", json!({ "inbox": "zebra-inbox", "address": "zebra" })),
+        ("Conversations/KeepTextClientAlive", json!({})),
+        ("Erasure/EraseConversation", json!({ "conversation_id": id })),
     ])
 }
 

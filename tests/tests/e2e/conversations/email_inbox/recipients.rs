@@ -1,0 +1,92 @@
+//! Tests who gets an e-mail, and from which address. Python's parser reads what arrives.
+
+use anyhow::{Context as _, ensure};
+use serde_json::json;
+use tests::fixtures::conversation_fixture::texts;
+
+use super::{KIM, ROBOT, SAM, lease, wait_for_delivery, wait_for_subject};
+
+#[test]
+fn agent_copies_forwards_corrects_the_customer_and_writes_first() -> anyhow::Result<()> {
+    let (fixture, servers) = lease("aliases: [sales@example.com],", |_| Ok(()))?;
+    let (api, anna) = (&fixture.api, fixture.log_in("anna$")?);
+    let message = format!(
+        "From: {KIM}\r\nTo: sales@example.com\r\nCc: {SAM}\r\nSubject: Offer\r\n\
+         Message-ID: <1@example.net>\r\nContent-Type: text/html\r\n\r\n\
+         <p>See this</p><img src=\"data:image/png;base64,YSBwaWN0dXJl\">\r\n"
+    );
+    servers.call(&json!(["append", message, 0]))?;
+    let id = wait_for_subject(api, "Offer")?;
+    anna.accept(&id)?;
+
+    anna.act(
+        &id,
+        "messages",
+        &json!({ "id": "r1", "text": "Thanks", "cc": [SAM, "sales@example.com"] }),
+    )?;
+    for reply in [servers.wait_for_email(KIM, 1)?, servers.wait_for_email(SAM, 1)?] {
+        let headers =
+            ["from", "to", "cc", "subject", "in-reply-to", "references"].map(|it| &reply[it]);
+        let first = "<1@example.net>";
+        assert_eq!(headers, ["sales@example.com", KIM, SAM, "Re: Offer", first, first]);
+    }
+    servers.send(SAM, "Subject: Re: Offer\nIn-Reply-To: <1@example.net>\n\nI agree.")?;
+    api.wait_until(&id, "the colleague's answer joins", |it| texts(it).contains(&"I agree."))?;
+
+    anna.act(
+        &id,
+        "messages",
+        &json!({ "id": "f1", "text": "For you", "forward": 1, "to": [ROBOT] }),
+    )?;
+    let forward = servers.wait_for_email(ROBOT, 1)?;
+    assert_eq!([&forward["to"], &forward["subject"]], [ROBOT, "Fwd: Offer"]);
+    ensure!(forward["text"].to_string().contains("> See this"), "{forward}");
+    ensure!(forward["attachments"].to_string().contains("a picture"), "{forward}");
+
+    // What Kim has written does not reach the new customer.
+    anna.act(&id, "customer", &json!({ "customer_email": ROBOT }))?;
+    anna.reply(&id, "r2", "Hello")?;
+    assert_eq!(servers.wait_for_email(ROBOT, 2)?["text"], "Hello");
+    assert_eq!(servers.received(KIM)?.len(), 1);
+    anna.act(&id, "close", &json!({}))?;
+
+    let start = |to: &str| {
+        let first = json!({ "inbox": "support", "to": to, "id": to, "subject": "Größe", "text": "The form" });
+        let receipt = anna.post("/conversations", &first)?;
+        receipt["conversation_id"].as_str().map(str::to_owned).context("the receipt has no ID")
+    };
+    let id = start(KIM)?;
+    let first = servers.wait_for_email(KIM, 2)?;
+    assert_eq!(
+        [&first["from"], &first["subject"], &first["text"]],
+        ["support@example.com", "Größe", "The form"]
+    );
+    ensure!(first["in-reply-to"].is_null(), "{first}");
+    let reference = first["message-id"].as_str().unwrap_or_default();
+    servers.send(KIM, &format!("Subject: Re: Größe\nIn-Reply-To: {reference}\n\nFilled in."))?;
+    api.wait_until(&id, "the answer joins", |it| texts(it) == ["The form", "Filled in."])?;
+
+    let bounced = start("nobody@example.net")?;
+    wait_for_delivery(api, &bounced, 1, "failed")?;
+    api.wait_until(&bounced, "a note records the failure", |it| {
+        it.to_string().contains("reply-failed")
+    })?;
+    fixture.cluster.query_until(&["conversation", "list"], |open| {
+        let mut rows = open.as_array().into_iter().flatten();
+        rows.any(|it| it["id"] == bounced && it["unanswered_since_ms"].is_u64())
+    })?;
+    Ok(())
+}
+
+#[test]
+fn age_counts_from_the_arrival_at_the_mail_server() -> anyhow::Result<()> {
+    let (fixture, _servers) = lease("import_days: 2,", |servers| {
+        let message = format!("From: {KIM}\r\nSubject: Old\r\n\r\nHello\r\n");
+        servers.call(&json!(["append", message, 5 * 3_600])).map(drop)
+    })?;
+    let open =
+        fixture.cluster.query_until(&["conversation", "list"], |it| it[0]["subject"] == "Old")?;
+    let since_ms = open[0]["unanswered_since_ms"].as_u64().context("it is not unanswered")?;
+    ensure!((tests::condition_polling::unix_ms() - since_ms) / 3_600_000 == 5, "{open}");
+    Ok(())
+}
