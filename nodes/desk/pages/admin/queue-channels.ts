@@ -1,7 +1,7 @@
 // Which of a queue's settings apply to its channel. The server refuses the others; see `channel_settings.rs` in the config crate.
 
 /** The fields that only text queues have. */
-export const TEXT_FIELDS = ['customer_idle_seconds', 'auto_close_seconds', 'preferred_agent_seconds', 'agent_idle_seconds', 'disable_picking'];
+export const TEXT_FIELDS = ['disable_picking', 'customer_idle_seconds', 'auto_close_seconds', 'preferred_agent_seconds', 'agent_idle_seconds'];
 
 /** The fields that queues of all channels have. Every other field applies only to calls. */
 export const COMMON_FIELDS = [
