@@ -142,6 +142,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     description_checks::check_all_events(&centre.api)?;
     description_checks::check_filter_enums(&centre.api)?;
     read_as_another_tenant(&centre, &call, &recording, &sms, &conversation)?;
+    conversations::work_backlog(&centre.api)?;
     delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
@@ -149,10 +150,15 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     set_up_sso(&centre)?;
     schedule_tenant_deletion(&centre.api)?;
 
-    // These need an SMTP server or an OIDC provider.
+    // These need a mail server or an OIDC provider.
     let untested = centre.api.untested();
-    let needs_server =
-        ["invite_user", "resend_scheduled_report", "resend_voicemail_email", "test_sso"];
+    let needs_server = [
+        "change_conversation_customer",
+        "invite_user",
+        "resend_scheduled_report",
+        "resend_voicemail_email",
+        "test_sso",
+    ];
     ensure!(untested.iter().all(|id| needs_server.contains(id)), "also test {untested:?}");
     let created = r#"cordboard_desk_rest_requests_total{operation="put_document",code="201"} 3"#;
     let (_, metrics) =

@@ -174,6 +174,7 @@ fn webhook_event(
             "size": file.size,
             "data": "",
             "content_id": file.content_id,
+            "removed": file.removed,
         })
     });
     let attachments: Vec<serde_json::Value> = attachments.collect();

@@ -64,3 +64,31 @@ pub(super) fn handle(api: &CheckedClient) -> anyhow::Result<String> {
     api.expect(409, &format!("POST {path}/close"))?;
     Ok(id.to_owned())
 }
+
+/// Starts a conversation, moves it about, and erases it.
+pub(super) fn work_backlog(api: &CheckedClient) -> anyhow::Result<()> {
+    let first = json!({ "inbox": "messenger", "to": "customer-8", "id": "s1", "text": "Hello" });
+    let receipt = api.check(&format!("POST /conversations {first}"), "/number", 1)?;
+    let id = text(&receipt["conversation_id"])?;
+    let path = format!("/conversations/{id}");
+    api.wait(&format!("GET {path}"), "/state", "waiting-for-customer")?;
+    api.expect(200, &format!(r#"POST {path}/messages/1/delivery {{"delivery": "read"}}"#))?;
+    api.expect(200, &format!(r#"POST {path}/follow-up {{"follow_up_at": "+1h"}}"#))?;
+
+    let transfer = json!({ "conversation_ids": [id], "to_queue": "chats" });
+    api.check(&format!("POST /open-conversations/transfer {transfer}"), "/changed", 1)?;
+    let close = json!({ "conversation_ids": [id] });
+    api.check(&format!("POST /open-conversations/close {close}"), "/changed", 1)?;
+    api.check(&format!("POST {path}/reopen"), "/state", "queued")?;
+    api.expect(200, "POST /agents/dora/login")?;
+    api.check(&format!(r#"POST {path}/pick {{"agent": "dora"}}"#), "/agent", "dora")?;
+
+    api.expect(200, &format!("POST {path}/block"))?;
+    api.check("GET /blocked-senders", "/senders/0/address", "customer-8")?;
+    api.expect(
+        200,
+        r#"POST /blocked-senders/remove {"inbox": "messenger", "address": "customer-8"}"#,
+    )?;
+    api.expect(200, &format!("POST {path}/messages/1/remove {{}}"))?;
+    api.check(&format!("POST {path}/erase"), "/complete", true).map(drop)
+}
