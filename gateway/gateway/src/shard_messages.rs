@@ -39,15 +39,16 @@ pub(crate) enum CommandUrgency {
 pub(crate) enum CommandReplyTag {
     /// An `OfferCall` command, which submits a new incoming call. It is withdrawn at `refused_at_ms`.
     Offer { call: u64, generation: u32, refused_at_ms: Option<u64> },
-    /// An `AnswerLeg` command, which reports that an outbound leg was answered.
-    Answer { call: u64, leg: u32, generation: u32 },
+    /// An `AnswerLeg` command, which reports that an outbound leg was answered. `connected_at_ms` is set
+    /// if the gateway has connected the call without an order.
+    Answer { call: u64, leg: u32, generation: u32, connected_at_ms: Option<u64> },
     /// An `EndLeg` command, which reports that a leg has ended. Each attempt to send it says how long ago.
     End { call: u64, leg: u32, generation: u32, ended_at_ms: u64 },
     /// An `EndLeg` command with the cause `Lost`. The gateway sends it when it still has a call leg
     /// but the cluster has sent no desired state for that leg.
     Lost { call: u64, leg: u32, generation: u32 },
-    /// A `ReferLeg` command, which requests a transfer.
-    Refer { call: u64, leg: u32, generation: u32 },
+    /// A `ReferLeg` command, which requests a transfer. It is withdrawn if it has waited for too long.
+    Refer { call: u64, leg: u32, generation: u32, requested_at_ms: u64 },
     /// A `ReportRecordingCode` command. Each attempt to send it computes its delay from this time.
     RecordingCode { pressed_at_ms: u64 },
     /// A `RegisterContact` command, which stores or removes a phone's registration.

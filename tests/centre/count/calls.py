@@ -46,8 +46,6 @@ def count_calls(day: Day, customer: str) -> Contact:
 
 
 def _doubt(day: Day, customer: str) -> str:
-    if any(leg.time.overlaps(outage) for leg in day.legs[customer] for outage in day.outages):
-        return "an outage"
     offers = [leg for legs in day.legs.values() for leg in legs if not leg.purpose and customer in (leg.who, leg.peer)]
     silent = [leg for leg in offers if leg.connected and not any(sound.speaker for sound in leg.heard)]
     if any(leg.time.overlaps(failover) for leg in silent for failover in day.failovers):

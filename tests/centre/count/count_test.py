@@ -269,14 +269,12 @@ class CountTest(unittest.TestCase):
             script.visit("unstaffed", "abandoned", 10, 13, "missed")
             self.expect(script, *violations, doubts=doubts)
 
-    def test_differences_in_an_outage_are_listed(self) -> None:
-        """They fail only outside it."""
-        for start, violations, doubts in ((15, (), ("an outage",)), (30, ("talk_ms",), ())):
-            script = answered()
-            script.fault("gateways-cut-off", start, 90)
-            script.work[0] |= {"talk_ms": 2_000}
-            self.expect(script, *violations, doubts=doubts)
-            self.assertEqual(len(script.judge().excused), len(doubts))
+    def test_outage_excuses_no_talk_time(self) -> None:
+        """The gateway knows when the conversation ended."""
+        script = answered()
+        script.fault("gateways-cut-off", 15, 90)
+        script.work[0] |= {"talk_ms": 2_000}
+        self.expect(script, "talk_ms")
 
     def test_callback_is_one_visit_and_one_piece_of_work(self) -> None:
         """Its wait lasts until the agent is connected."""

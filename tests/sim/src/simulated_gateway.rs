@@ -316,6 +316,7 @@ impl SimulatedGateway {
                 leg: key.1,
                 passport: vec![7; 8],
                 tenure: leg.owner_epoch,
+                connected_ms: 0,
             }),
             tag,
         );

@@ -24,7 +24,7 @@ impl LegReconciler {
             CommandReplyTag::Offer { call, generation, .. } => {
                 self.on_offer_outcome(now_ms, MediaLegId { call, leg: 1 }, generation, &reply)
             }
-            CommandReplyTag::Answer { call, leg, generation } => {
+            CommandReplyTag::Answer { call, leg, generation, .. } => {
                 self.on_answer_outcome(now_ms, MediaLegId { call, leg }, generation, &reply)
             }
             CommandReplyTag::End { call, leg, generation, .. } => {
@@ -33,7 +33,7 @@ impl LegReconciler {
             CommandReplyTag::Lost { call, leg, generation } => {
                 self.on_lost_outcome(now_ms, MediaLegId { call, leg }, generation, &reply)
             }
-            CommandReplyTag::Refer { call, leg, generation } => {
+            CommandReplyTag::Refer { call, leg, generation, .. } => {
                 self.on_refer_outcome(now_ms, MediaLegId { call, leg }, generation, &reply)
             }
             // The leg's next order acknowledges the report.
@@ -165,7 +165,10 @@ impl LegReconciler {
             CommandOutcome::Rejected(
                 RejectionCode::UnknownAgent | RejectionCode::UnknownNumber,
             ) => 404,
-            CommandOutcome::Rejected(RejectionCode::LimitReached) => 503,
+            // A withdrawn request names no leg.
+            CommandOutcome::Rejected(RejectionCode::LimitReached | RejectionCode::UnknownLeg) => {
+                503
+            }
             CommandOutcome::Rejected(_) => 603,
         };
         // Answering the REFER fails only if the leg has just ended, so the error is ignored.

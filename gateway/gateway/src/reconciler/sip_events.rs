@@ -496,8 +496,11 @@ impl LegReconciler {
             leg: id.leg,
             passport: dialog_state,
             tenure: owner_epoch,
+            connected_ms: 0,
         });
-        let ticket = CommandReplyTag::Answer { call: id.call, leg: id.leg, generation };
+        let connected_at_ms = self.emergency_calls.is_standalone(id.call).then_some(self.now_ms);
+        let ticket =
+            CommandReplyTag::Answer { call: id.call, leg: id.leg, generation, connected_at_ms };
         self.submit(id.tenant, command, CommandUrgency::Urgent, Some(ticket));
     }
 
@@ -590,7 +593,12 @@ impl LegReconciler {
         };
 
         let command = Kind::ReferLeg(refer);
-        let ticket = CommandReplyTag::Refer { call: id.call, leg: id.leg, generation };
+        let ticket = CommandReplyTag::Refer {
+            call: id.call,
+            leg: id.leg,
+            generation,
+            requested_at_ms: self.now_ms,
+        };
         let submitted = self.io.has_capacity(id.tenant)
             && self.submit(id.tenant, command, CommandUrgency::Urgent, Some(ticket));
         if let Some(leg) = self.legs.get_mut(&key(id)) {

@@ -26,6 +26,9 @@ const SLOW_CALLS_MAX: usize = 10_000;
 /// Maximum number of retries of a command that the shard rejected because this gateway was not
 /// registered (attached) with it.
 const REATTACH_MAX: u8 = 3;
+/// How long a phone's transfer request waits for a leader. That is longer than a failover. Later, the
+/// agent has gone on talking, and no longer expects the customer to leave.
+const TRANSFER_WAIT_MS_MAX: u64 = 10_000;
 
 /// The commands that this gateway process has submitted to one shard and that have no final reply
 /// yet.
@@ -69,17 +72,30 @@ impl PendingCommand {
                 Some(Kind::EndLeg(v1::EndLeg { report: Some(report), .. })),
                 Some(CommandReplyTag::End { ended_at_ms, .. }),
             ) => report.delay_ms = now_ms.saturating_sub(*ended_at_ms),
-            // The caller is gone, but an earlier attempt may have been applied. The shard then repeats its
-            // reply for this ID. Otherwise it rejects the stand-in, because no leg has the number 0.
+            (
+                Some(Kind::AnswerLeg(answer)),
+                Some(CommandReplyTag::Answer { connected_at_ms: Some(at_ms), .. }),
+            ) => answer.connected_ms = now_ms.saturating_sub(*at_ms),
             (kind, Some(CommandReplyTag::Offer { call, refused_at_ms: Some(at_ms), .. }))
                 if *at_ms < now_ms =>
             {
-                *kind = Some(Kind::EndLeg(v1::EndLeg { call: *call, ..v1::EndLeg::default() }));
+                *kind = Some(withdrawal(*call));
+            }
+            (kind, Some(CommandReplyTag::Refer { call, requested_at_ms, .. }))
+                if requested_at_ms + TRANSFER_WAIT_MS_MAX < now_ms =>
+            {
+                *kind = Some(withdrawal(*call));
             }
             _ => {}
         }
         command
     }
+}
+
+/// Returns what is sent in place of a command that is no longer wanted. If an earlier attempt was applied,
+/// the shard repeats its reply for the ID. Otherwise it rejects this, because no leg has the number 0.
+fn withdrawal(call: u64) -> Kind {
+    Kind::EndLeg(v1::EndLeg { call, ..v1::EndLeg::default() })
 }
 
 /// What the shard connection must do after a reply to a command.

@@ -212,7 +212,13 @@ impl RoutingBenchmark {
             }));
         }
         while let Some((call, leg)) = self.ringing.pop_front() {
-            self.apply(Kind::AnswerLeg(AnswerLeg { call, leg, passport: Vec::new(), tenure: 0 }));
+            self.apply(Kind::AnswerLeg(AnswerLeg {
+                call,
+                leg,
+                passport: Vec::new(),
+                tenure: 0,
+                connected_ms: 0,
+            }));
         }
         while self.tenant.next_deadline().is_some_and(|at| at <= self.now) {
             self.apply(Kind::AdvanceClock(AdvanceClock {}));

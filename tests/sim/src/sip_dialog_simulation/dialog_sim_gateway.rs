@@ -502,6 +502,7 @@ impl SipDialogSimulation {
                         leg: leg.leg,
                         passport: dialog_state,
                         tenure: owner_epoch,
+                        connected_ms: 0,
                     }),
                 );
             }

@@ -220,3 +220,20 @@ fn refused_call_is_no_longer_offered() {
     assert_eq!(early, offer);
     assert!(matches!(late, Kind::EndLeg(v1::EndLeg { call: 7, leg: 0, .. })), "{late:?}");
 }
+
+#[test]
+fn transfer_is_withdrawn_after_ten_seconds() {
+    let refer = Kind::ReferLeg(v1::ReferLeg { call: 7, leg: 2, ..Default::default() });
+    let ticket = CommandReplyTag::Refer { call: 7, leg: 2, generation: 0, requested_at_ms: 100 };
+    let [early, late] = attempts(refer.clone(), ticket, [10_100, 10_101]);
+    assert_eq!([early, late], [refer, withdrawal(7)]);
+}
+
+#[test]
+fn only_a_standalone_answer_says_how_long_ago_it_was() {
+    for (connected_at_ms, connected_ms) in [(Some(100), 6_000), (None, 0)] {
+        let ticket = CommandReplyTag::Answer { call: 7, leg: 2, generation: 0, connected_at_ms };
+        let [sent] = attempts(Kind::AnswerLeg(Default::default()), ticket, [6_100]);
+        assert_eq!(sent, Kind::AnswerLeg(v1::AnswerLeg { connected_ms, ..Default::default() }));
+    }
+}

@@ -5,7 +5,7 @@ use core_types::trunk_variables::EMERGENCY_CALL;
 use core_types::v1::{EmergencyCall, ReportEmergencyCall};
 use router::AssignmentStage;
 
-use crate::call_store::{CallState, DesiredLegState, ReleaseReason, TransferKind};
+use crate::call_store::{Call, CallState, DesiredLegState, ReleaseReason, TransferKind};
 use crate::commands::{CommandAccepted, CommandReply};
 use crate::config_document::{self, Target};
 use crate::context::Context;
@@ -13,10 +13,12 @@ use crate::parts::{self, Parts};
 use crate::slab_table::CallKey;
 use crate::state_machine_output::id_to_hex;
 use crate::tenant_limits::EMERGENCY_CALLBACK_RING_MS;
-use crate::{agents, alerts, call_legs, calls};
+use crate::{Timestamp, agents, alerts, call_legs, calls};
 
 /// The forwards that a DID takes: the number, its agent, and its queue or flow.
 const AGENT_AND_ROUTE_HOPS: usize = 3;
+/// A time of dialling that is older than this comes from a wrong clock.
+const STANDALONE_AGE_MS_MAX: u64 = 4 * 3_600_000;
 
 /// Marks a new call that an agent has dialled to an emergency number.
 pub(super) fn begin_emergency_call(cx: &mut Context, key: CallKey) {
@@ -46,15 +48,15 @@ pub(crate) fn report_emergency_call(
     }
 
     if let Ok(key) = cx.calls.live_call_key(call) {
+        if is_standalone && cx.now.saturating_sub(dialled_at_ms) <= STANDALONE_AGE_MS_MAX {
+            backdate_dialling(cx, key, dialled_at_ms);
+        }
         cx.calls[key].may_be_standalone = is_standalone;
         cx.gateways.mark_for_handover(key, &cx.calls);
         let attributes = cx.calls.attributes_mut(key);
         attributes.set_variable(EMERGENCY_CALL, &number, false);
         if is_standalone {
-            attributes.add_notice(
-                "the gateway dialled this emergency call alone, so its times are those at which the \
-                 cluster learnt of its events",
-            );
+            attributes.add_notice("the gateway dialled this emergency call without the cluster");
         }
     }
 
@@ -65,6 +67,36 @@ pub(crate) fn report_emergency_call(
         EmergencyCall { call: id_to_hex(call), number, location, callback_number, dialled_at_ms };
     alerts::raise_emergency_alert(cx, agent, call, notify);
     Ok(CommandAccepted)
+}
+
+/// Lets a standalone call that has just reached the shard begin when it was dialled.
+fn backdate_dialling(cx: &mut Context<Parts>, key: CallKey, dialled_at: Timestamp) {
+    let call = &mut cx.calls[key];
+    if is_only_dialled(call) && matches!(call.state, CallState::Transferring(_)) {
+        call.arrived_at = call.arrived_at.min(dialled_at);
+        call.timeline.iter_mut().for_each(|timeline| timeline.backdate(dialled_at));
+    }
+}
+
+/// Lets the conversation of a standalone call that has just been answered begin when its gateway
+/// connected it.
+pub(super) fn backdate_answer(cx: &mut Context<Parts>, key: CallKey, connected_ms: u64) {
+    let now = cx.now;
+    let call = &mut cx.calls[key];
+    let since = now.saturating_sub(connected_ms).max(call.arrived_at);
+    if is_only_dialled(call)
+        && let CallState::Talking(conversation) = &mut call.state
+        && conversation.since == now
+    {
+        conversation.since = since;
+        call.timeline.iter_mut().for_each(|timeline| timeline.backdate(since));
+    }
+}
+
+/// Returns whether a call may be standalone, and has no earlier conversation or wait to overlap with.
+fn is_only_dialled(call: &Call) -> bool {
+    let has_waited = call.timeline.as_ref().is_some_and(|it| it.queues().next().is_some());
+    call.may_be_standalone && call.parts.is_empty() && !has_waited
 }
 
 /// Rings the agents whom a new call may be calling back, the latest caller first, and then routes it as

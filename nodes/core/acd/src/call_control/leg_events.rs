@@ -5,6 +5,7 @@ use cluster_version::Feature;
 use core_types::v1::{AnswerLeg, ConfirmLeg, EndAnnouncement, EndLeg, SegmentKind};
 
 use super::click_to_call::{agent_phone_failed, dial_destination};
+use super::emergency_calls::backdate_answer;
 use super::expire_call;
 use super::media_connection::wait_for_media;
 use super::phone_requests::redirect_targets;
@@ -55,6 +56,7 @@ pub(crate) fn answer_leg(cx: &mut Context<Parts>, request: AnswerLeg) -> Command
         return Ok(CommandAccepted);
     }
     leg_accepted(cx, key, leg);
+    backdate_answer(cx, key, request.connected_ms);
     Ok(CommandAccepted)
 }
 

@@ -105,6 +105,14 @@ impl CallTimeline {
         self.segments.push(segment);
     }
 
+    /// Moves everything that has happened after a time back to that time.
+    pub(crate) fn backdate(&mut self, at: Timestamp) {
+        for segment in &mut self.segments {
+            segment.from = segment.from.min(at);
+            segment.until = segment.until.min(at);
+        }
+    }
+
     pub(crate) fn add_work(&mut self, work: Work) {
         if self.work.len() < SEGMENTS_MAX {
             self.work.push(work);

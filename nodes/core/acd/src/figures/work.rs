@@ -128,12 +128,13 @@ fn count_call_work(
     if call.timeline.is_none() || !counts_contact(cx, call.arrived_at) {
         return;
     }
+    let until_ms = cx.now.saturating_sub(cx.hang_up_delay_ms).max(call.arrived_at);
     let row = &mut cx.router[agent];
     let work = Work {
         kind: kind.into(),
         agent: row.name().to_string(),
         team: if row.is_retired() { String::new() } else { row.policy.team.to_string() },
-        until_ms: cx.now,
+        until_ms,
         ..times
     };
 

@@ -185,6 +185,7 @@ impl GoldenScriptRunner {
                     leg,
                     passport: b"passport".to_vec(),
                     tenure: owner_epoch,
+                    connected_ms: settings.get("connected").map_or(0, |time| milliseconds(time)),
                 }));
             }
             ["confirm", leg] => {

@@ -26,9 +26,13 @@ pub(crate) fn to_command(action: CallPartyAction) -> Kind {
             caller,
             ..OfferCall::default()
         }),
-        CallPartyAction::Answer { call, leg } => {
-            Kind::AnswerLeg(AnswerLeg { call, leg, passport: Vec::new(), tenure: 0 })
-        }
+        CallPartyAction::Answer { call, leg } => Kind::AnswerLeg(AnswerLeg {
+            call,
+            leg,
+            passport: Vec::new(),
+            tenure: 0,
+            connected_ms: 0,
+        }),
         CallPartyAction::Refuse { call, leg, busy: true } => {
             end_leg(call, leg, EndCause::Busy, 486)
         }

@@ -112,7 +112,13 @@ impl RandomCalls {
             self.phones.insert((call, leg), ring.agent);
         }
         self.legs.remove(&(call, leg));
-        Some(Kind::AnswerLeg(AnswerLeg { call, leg, tenure, passport: DIALOG_STATE.to_vec() }))
+        Some(Kind::AnswerLeg(AnswerLeg {
+            call,
+            leg,
+            tenure,
+            passport: DIALOG_STATE.to_vec(),
+            connected_ms: 0,
+        }))
     }
 
     fn hang_up(&mut self) -> Option<Kind> {

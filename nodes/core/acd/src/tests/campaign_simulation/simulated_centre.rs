@@ -305,7 +305,13 @@ impl SimulatedCentre {
 
     fn carry_out(&mut self, order: &Order) {
         let (call, leg) = (order.call, order.leg);
-        let answer = Command::AnswerLeg(AnswerLeg { call, leg, passport: vec![1], tenure: 0 });
+        let answer = Command::AnswerLeg(AnswerLeg {
+            call,
+            leg,
+            passport: vec![1],
+            tenure: 0,
+            connected_ms: 0,
+        });
         match &order.want {
             Some(LegInstruction::Dial(dial)) if self.ringing.insert((call, leg)) => {
                 assert!(dial.campaign.is_some_and(|campaign| self.now < campaign.dial_by_ms));

@@ -69,7 +69,7 @@ impl RandomScenario {
         let calls: Vec<&Call> = calls.filter(|call| call.requested_by().is_some()).collect();
         let row = self.rng.choice(calls)?;
         let (call, leg, tenure) = row.gateway_leg_id(row.legs().iter().find(|it| it.is_ringing())?);
-        Some(Kind::AnswerLeg(AnswerLeg { call, leg, passport: vec![1], tenure }))
+        Some(Kind::AnswerLeg(AnswerLeg { call, leg, passport: vec![1], tenure, connected_ms: 0 }))
     }
 }
 

@@ -109,9 +109,13 @@ impl RandomScenario {
                 let numbers = self.rng.bool().then_some(number).into_iter().collect();
                 Kind::RevokePermits(RevokePermits { campaign: self.text(&["", "k0"]), numbers })
             }
-            (_, Some(leg)) => {
-                Kind::AnswerLeg(AnswerLeg { call: id, leg, passport: vec![1], tenure: 0 })
-            }
+            (_, Some(leg)) => Kind::AnswerLeg(AnswerLeg {
+                call: id,
+                leg,
+                passport: vec![1],
+                tenure: 0,
+                connected_ms: 0,
+            }),
             _ if call.legs().is_empty() => Kind::DecidePreview(DecidePreview {
                 call: id,
                 agent: agent?.to_string(),

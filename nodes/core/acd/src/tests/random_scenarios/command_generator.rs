@@ -92,6 +92,7 @@ impl RandomScenario {
                 leg,
                 passport: dialog_state,
                 tenure: owner_epoch,
+                connected_ms: [0, 0, 4_000, u64::MAX][call as usize % 4],
             }),
             390..410 => Kind::ConfirmLeg(ConfirmLeg {
                 call,
@@ -242,6 +243,7 @@ impl RandomScenario {
                     call,
                     agent: format!("a{}", self.rng.u8(..8)),
                     is_standalone: self.rng.bool(),
+                    dialled_at_ms: [0, 1, u64::MAX][call as usize % 3],
                     ..Default::default()
                 })
             }

@@ -72,7 +72,13 @@ impl RandomScenario {
             && self.rng.u8(..) < 200
         {
             let (call, leg, tenure) = row.gateway_leg_id(leg);
-            return Some(Kind::AnswerLeg(AnswerLeg { call, leg, passport: vec![1], tenure }));
+            return Some(Kind::AnswerLeg(AnswerLeg {
+                call,
+                leg,
+                passport: vec![1],
+                tenure,
+                connected_ms: 0,
+            }));
         }
         let is_connecting =
             |leg: &&CallLeg| leg.desired.is_whisper() || leg.desired.awaits_confirmation();

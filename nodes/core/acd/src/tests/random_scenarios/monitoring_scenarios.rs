@@ -74,7 +74,13 @@ impl RandomScenario {
             }
             _ => {
                 let (call, leg) = self.random_leg_where(CallLeg::is_ringing)?;
-                Kind::AnswerLeg(AnswerLeg { call, leg, passport: vec![1], tenure: 0 })
+                Kind::AnswerLeg(AnswerLeg {
+                    call,
+                    leg,
+                    passport: vec![1],
+                    tenure: 0,
+                    connected_ms: 0,
+                })
             }
         })
     }

@@ -94,7 +94,13 @@ pub(super) fn command(rng: &mut Rng, tenant: &Tenant, calls: &mut u64) -> Comman
                 ..OfferCall::default()
             })
         }
-        0..45 => Kind::AnswerLeg(AnswerLeg { call, leg, passport: Vec::new(), tenure: 0 }),
+        0..45 => Kind::AnswerLeg(AnswerLeg {
+            call,
+            leg,
+            passport: Vec::new(),
+            tenure: 0,
+            connected_ms: 0,
+        }),
         45..62 => {
             let causes = [EndCause::Hangup, EndCause::Busy, EndCause::Rejected, EndCause::NoAnswer];
             let cause = (*rng.choice(&causes).expect("the list of causes is not empty")).into();
