@@ -41,6 +41,9 @@ pub(super) struct PendingRegister {
 /// it matches no binding.
 const QUERY_CONTACT: &str = "?";
 
+/// The longest registration with a browser phone's password, which can end at any time.
+const TEMPORARY_SECONDS_MAX: u32 = 600;
+
 const FOREIGN_PATH: &str =
     "399 cordboard \"the Path names another host; add this proxy's address to a trunk\"";
 
@@ -131,16 +134,14 @@ impl Endpoint {
             return Err(RequestRejection::with_header(403, "Warning", FOREIGN_PATH.to_owned()));
         }
 
+        let mut seconds_max = limits.register_seconds_max;
+        if self.has_temporary_login(request, access) {
+            seconds_max = seconds_max.min(TEMPORARY_SECONDS_MAX.max(limits.register_seconds_min));
+        }
         let mut bindings = Vec::with_capacity(contacts.len());
         for value in &contacts {
-            let binding = parse_binding(
-                value,
-                expires,
-                contacts.len(),
-                flow,
-                paths.is_empty(),
-                limits.register_seconds_max,
-            );
+            let binding =
+                parse_binding(value, expires, contacts.len(), flow, paths.is_empty(), seconds_max);
             bindings.push(binding.ok_or(400)?);
         }
 

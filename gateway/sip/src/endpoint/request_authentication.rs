@@ -71,6 +71,16 @@ impl Endpoint {
         Err(self.challenge(now, verdict == DigestVerdict::Stale))
     }
 
+    /// Returns whether a request has the credentials of a browser phone.
+    pub(super) fn has_temporary_login(
+        &self,
+        request: &Request,
+        access: &dyn DidAndAuthLookup,
+    ) -> bool {
+        let credentials = find_credentials(&self.core.config, request);
+        credentials.is_some_and(|it| access.temporary_login(&it.username).is_some())
+    }
+
     fn challenge(&self, now: TimestampMs, stale: bool) -> RequestRejection {
         let config = &self.core.config;
         let [sha256, md5] = digest_auth::challenges(&config.secret, &config.realm, now, stale);

@@ -36,7 +36,7 @@ impl LoginPasswords {
         self.0.get(agent).is_some_and(|row| row.hash == LOCKED)
     }
 
-    /// Returns when an agent's login password was last reset, or 0.
+    /// Returns when an agent's login password was last reset or changed, or 0.
     pub fn reset_at_ms(&self, agent: &str) -> u64 {
         self.0.get(agent).map_or(0, |row| row.reset_at_ms)
     }

@@ -134,6 +134,11 @@ export class Phone extends EventTarget {
     this.#tabLock.release();
   }
 
+  /** Whether a gateway has refused the current SIP credentials. */
+  get isRefused() {
+    return Boolean(this.#userAgent?.authFailed);
+  }
+
   /** Replaces the SIP and TURN credentials before they expire. @param {PhoneLogin} login */
   setCredentials({ user, password, ice_servers = [] }) {
     this.credentials = { user, password };

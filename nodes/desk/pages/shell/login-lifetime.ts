@@ -70,6 +70,16 @@ export function useLoginLifetime({ session, onSession, onEnded }: LoginProps, al
   useEffect(() => {
     if (session.phone) phone?.setCredentials(session.phone);
   }, [phone, session.phone]);
+  useEffect(() => {
+    // A password change in another tab has ended the phone's credentials, and the session has new ones.
+    let wasRefused = false;
+    const refreshIfRefused = (): void => {
+      if (phone?.isRefused && !wasRefused) void refreshSession().catch(() => undefined);
+      wasRefused = Boolean(phone?.isRefused);
+    };
+    phone?.addEventListener('change', refreshIfRefused);
+    return () => phone?.removeEventListener('change', refreshIfRefused);
+  }, [phone, refreshSession]);
   useLayoutEffect(() => {
     // An agent whose phone rings needs the call's details before the other tabs of a failed desk server have had their turn.
     const reconnectIfRinging = (): void => { if (phone?.state === 'ringing') live.reconnectNow(); };

@@ -380,10 +380,12 @@ fn temporary_login_authenticates_agent_until_it_expires() {
         let contact = format!("Contact: <{CONTACT}>\n");
         harness.receive(&register(&(authorization("SHA-256", user, "counted", &nonce) + &contact)));
         if status == "200" {
-            let EndpointEffect::Register { agent, tenant, .. } = harness.next_effect() else {
+            let EndpointEffect::Register { agent, tenant, expires_seconds, .. } =
+                harness.next_effect()
+            else {
                 panic!("expected a Register effect")
             };
-            assert_eq!((agent.as_str(), tenant), ("alice", 4));
+            assert_eq!((agent.as_str(), tenant, expires_seconds), ("alice", 4, 600));
             continue;
         }
         let rejection = harness.expect_sent(&format!("SIP/2.0 {status}"));

@@ -268,7 +268,7 @@ fn is_withheld(suspended: &BTreeSet<String>, document: &Document) -> bool {
         && suspended.contains(&document.tenant)
 }
 
-/// A reset of the login password ends the passwords of a user's browser phones too.
+/// A new login password ends the passwords of a user's browser phones too.
 fn add_password_resets(view: &mut DirectoryView, passwords: &auth::LoginPasswords) {
     for user in view.credentials.iter_mut().chain(&mut view.passwordless_agents) {
         user.ended_at_ms = user.ended_at_ms.max(passwords.reset_at_ms(&user.agent));

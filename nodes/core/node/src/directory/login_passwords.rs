@@ -51,7 +51,7 @@ impl Directory {
         self.password_links.remove(&agent);
 
         let last_reset_ms = self.login_passwords.reset_at_ms(&agent);
-        let is_reset = session == 0 && Feature::UserIdentities.is_enabled(self.cluster_version);
+        let ends_phones = Feature::UserIdentities.is_enabled(self.cluster_version);
         if hash.is_empty() {
             self.login_passwords.remove(&agent);
         } else {
@@ -60,7 +60,7 @@ impl Directory {
                 agent: agent.clone(),
                 hash,
                 set_at_ms: self.at_ms,
-                reset_at_ms: if is_reset { self.at_ms } else { last_reset_ms },
+                reset_at_ms: if ends_phones { self.at_ms } else { last_reset_ms },
             });
         }
         if self.login_passwords.reset_at_ms(&agent) == last_reset_ms {
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_reset_changes_the_browser_phones_password() {
+    fn reset_and_own_change_end_the_browser_phones_password() {
         let mut directory = at_cluster_version(Feature::UserIdentities.since());
         put_anna(&mut directory, UserRole::Agent);
         directory.at_ms = 1_000;
@@ -179,8 +179,8 @@ mod tests {
         directory.at_ms = 2_000;
         let session_epoch = directory.revoked_sessions.epoch("anna");
         let own = SetLoginPassword { session: 7, session_epoch, ..set("second") };
-        assert!(directory.set_login_password(own).expect("the password is set").is_empty());
-        assert_eq!(ended_at_ms(directory.view(&[])), Some(1_000));
+        assert_eq!(directory.set_login_password(own).expect("the password is set").len(), 1);
+        assert_eq!(ended_at_ms(directory.view(&[])), Some(2_000));
     }
 
     #[test]
