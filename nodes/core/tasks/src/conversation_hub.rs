@@ -135,6 +135,11 @@ impl ConversationHubs {
         Box::pin(self.at_hub(tenant, FAILOVER_TIME, request)).await.map(drop)
     }
 
+    /// Waits until the shard knows of the messages that mailboxes and SMS sessions have stored.
+    pub async fn catch_up(&self, tenant: u32) -> Result<(), Status> {
+        Box::pin(self.at_hub(tenant, FAILOVER_TIME, || Kind::CatchUp(true))).await.map(drop)
+    }
+
     /// Answers a request if this node leads its tenant. Otherwise the error names the leader.
     pub async fn answer(&self, request: HubRequest) -> Result<HubResponse, Status> {
         let HubRequest { tenant, kind } = request;

@@ -643,6 +643,7 @@ export interface AnswerLeg {
   leg: number;
   passport: string;
   tenure: number;
+  connected_ms: number;
 }
 
 export type AnswerMode = 'ANSWER_MODE_UNSPECIFIED' | 'ANSWER_MODE_ON_ENTRY' | 'ANSWER_MODE_ON_AGENT' | 'ANSWER_MODE_EARLY_MUSIC';
@@ -3692,6 +3693,7 @@ export interface ListAuditEntriesRequest {
 
 export interface ListBlockedSendersRequest {
   page_token: string;
+  page_size: number;
 }
 
 export interface ListBlockedSendersResponse {

@@ -78,6 +78,7 @@ async fn get(
 ) -> Result<Response, ApiError> {
     let (page, is_yaml) = (PageRequest::new(caller.route, input)?, input.wants_other_format);
     let search = DocumentSearch::new(input)?;
+    caller.is_export = is_yaml && selection.name.is_empty();
     let reply = caller.read(GET_DOCUMENTS, selection.encode_to_vec()).await?;
     let (body, token, version, etag) = convert(move || {
         let DocumentList { version, documents, .. } = decode_completely(reply)?;

@@ -32,12 +32,7 @@ pub(super) async fn serve(
     let page = route.is_paged_by_desk().then(|| PageRequest::new(route, input)).transpose()?;
     let is_export =
         is_csv && matches!(list.paging, Paging::Rpc) && !request.has_field_by_name(PAGE_SIZE);
-    // The pages of some lists have a fixed size.
-    if is_export
-        && prost_reflect::ReflectMessage::descriptor(&request)
-            .get_field_by_name(PAGE_SIZE)
-            .is_some()
-    {
+    if is_export {
         set_field(&mut request, PAGE_SIZE, Value::U32(EXPORT_PAGE_SIZE))?;
     }
     caller.is_export = is_csv;

@@ -186,6 +186,25 @@ mod tests {
     }
 
     #[test]
+    fn default_alphabet_decides_how_coding_0_is_read() {
+        let text = OctetString::from_slice(b"a_b@c $5").expect("the text is short");
+        let pdu = DeliverSm::builder().esm_class(0.into()).data_coding(0.into());
+        let pdu = pdu.short_message(text).build();
+        let frame = encode(&Command::new(CommandStatus::EsmeRok, 1, pdu));
+        let incoming = decode(frame.as_ref().into()).expect("the frame is valid");
+        for (alphabet, expected) in
+            [(SmscAlphabet::Unspecified, "a§b¡c ¤5"), (SmscAlphabet::Latin1, "a_b@c $5")]
+        {
+            let mut provider = SmsProvider::default();
+            provider.smpp.get_or_insert_default().set_default_alphabet(alphabet);
+            let Ok(Some(Delivery::Message(message))) = delivery(&incoming, &provider, None) else {
+                panic!("the message is lost")
+            };
+            assert_eq!(message.text, expected);
+        }
+    }
+
+    #[test]
     fn reply_with_a_malformed_field_is_kept() {
         for (service_type, rest) in [
             (&b"LONG-SERVICE-TYPE"[..], &b"\x04STOP"[..]),

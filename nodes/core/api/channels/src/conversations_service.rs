@@ -30,18 +30,19 @@ use node_api_history::history_service::HistoryService;
 use node_tasks::conversation_hub::{ConversationHubs, ConversationTenant, set_live_state};
 use proto::v1::{
     ActOnConversationRequest, ActOnConversationsRequest, ActOnConversationsResponse, Conversation,
-    ConversationAttachment, ConversationChange, GetConversationAttachmentRequest,
-    GetConversationRequest, HubRequest, HubResponse, Inbox, KeepTextClientAliveRequest,
-    KeepTextClientAliveResponse, ListBlockedSendersRequest, ListBlockedSendersResponse,
-    ListCustomerContactsRequest, ListCustomerContactsResponse, ListOpenConversationsRequest,
-    ListOpenConversationsResponse, ListOutboundInboxesRequest, ListOutboundInboxesResponse,
-    ListSavedRepliesRequest, ListSavedRepliesResponse, LiveConversation, LiveConversationList,
-    LiveConversationQuery, MessageRange, MessageReceipt, PostInboxMessageRequest,
-    RemoveMessageContentRequest, ReportMessageDeliveryRequest, SearchConversationsRequest,
-    SearchConversationsResponse, SendConversationMessageRequest, SetTypingRequest,
-    SetTypingResponse, StartConversationRequest, UnblockSenderRequest, UnblockSenderResponse,
-    WaitForMessagesRequest, WaitForMessagesResponse, conversation_hub_server, conversations_server,
-    document, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
+    ConversationAttachment, ConversationChange, ConversationState,
+    GetConversationAttachmentRequest, GetConversationRequest, HubRequest, HubResponse, Inbox,
+    KeepTextClientAliveRequest, KeepTextClientAliveResponse, ListBlockedSendersRequest,
+    ListBlockedSendersResponse, ListCustomerContactsRequest, ListCustomerContactsResponse,
+    ListOpenConversationsRequest, ListOpenConversationsResponse, ListOutboundInboxesRequest,
+    ListOutboundInboxesResponse, ListSavedRepliesRequest, ListSavedRepliesResponse,
+    LiveConversation, LiveConversationList, LiveConversationQuery, MessageRange, MessageReceipt,
+    PostInboxMessageRequest, RemoveMessageContentRequest, ReportMessageDeliveryRequest,
+    SearchConversationsRequest, SearchConversationsResponse, SendConversationMessageRequest,
+    SetTypingRequest, SetTypingResponse, StartConversationRequest, UnblockSenderRequest,
+    UnblockSenderResponse, WaitForMessagesRequest, WaitForMessagesResponse,
+    conversation_hub_server, conversations_server, document, peer_query_reply::PeerQueryResult,
+    peer_query_request::PeerQuery,
 };
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
@@ -131,7 +132,7 @@ impl conversations_server::Conversations for ConversationsService {
         let range = MessageRange { conversation: id, after, limit: u32::MAX };
         let stored = self.hubs.read(&client.tenant, None, vec![range]).await?.pop();
         let mut conversation = stored.ok_or_else(|| conversation_not_found(id))?;
-        let live = self.live(&client, id).await?;
+        let live = self.live_states(&client, std::slice::from_ref(&conversation)).await?.pop();
 
         let last = Box::pin(self.require_readable(&client, id, live.as_ref())).await?;
         conversation.last_message = conversation.last_message.min(last);
@@ -318,6 +319,28 @@ impl ConversationsService {
     async fn live(&self, client: &Client, id: u64) -> Result<Option<LiveConversation>, Status> {
         let query = LiveConversationQuery { ids: vec![id], limit: 1, ..Default::default() };
         Ok(self.query_shard(client, query).await?.conversations.pop())
+    }
+
+    /// Returns the routing state of those stored conversations that are open.
+    async fn live_states(
+        &self,
+        client: &Client,
+        stored: &[Conversation],
+    ) -> Result<Vec<LiveConversation>, Status> {
+        let ids = stored.iter().map(|conversation| conversation.id).collect();
+        let limit = u32::try_from(stored.len()).unwrap_or(u32::MAX);
+        let query = LiveConversationQuery { ids, limit, ..Default::default() };
+        let open = self.query_shard(client, query.clone()).await?.conversations;
+
+        // The shard lacks a conversation that it has closed, but also one that has only just been stored.
+        let may_be_new = |it: &Conversation| {
+            it.state() == ConversationState::Queued && open.iter().all(|live| live.id != it.id)
+        };
+        if !stored.iter().any(may_be_new) || self.hubs.catch_up(client.tenant.number).await.is_err()
+        {
+            return Ok(open);
+        }
+        Ok(self.query_shard(client, query).await?.conversations)
     }
 
     async fn query_shard(

@@ -94,6 +94,15 @@ impl DataSubject {
     }
 }
 
+/// An erasure drops the stored responses of its tenant, but a retry gets its own without the numbers.
+fn repeatable_response(report: ErasureReply) -> Response<ErasureReply> {
+    let anonymous =
+        ErasureReply { number: String::new(), linked_numbers: Vec::new(), ..report.clone() };
+    let mut response = Response::new(report);
+    response.extensions_mut().insert(ErasureReport::new(&anonymous));
+    response
+}
+
 #[async_macros::grpc_service]
 impl erasure_server::Erasure for ErasureService {
     async fn forget(
@@ -103,11 +112,7 @@ impl erasure_server::Erasure for ErasureService {
         let scope = TenantScope::of(&request)?;
         TenantAccessLevel::of(&request).require_whole_tenant("the tenant's personal data")?;
         let report = Box::pin(self.erase_person(&scope, request.into_inner(), false)).await?;
-        let anonymous =
-            ErasureReply { number: String::new(), linked_numbers: Vec::new(), ..report.clone() };
-        let mut response = Response::new(report);
-        response.extensions_mut().insert(ErasureReport::new(&anonymous));
-        Ok(response)
+        Ok(repeatable_response(report))
     }
 
     async fn erase_conversation(
@@ -121,7 +126,7 @@ impl erasure_server::Erasure for ErasureService {
             return Err(Status::invalid_argument("conversation_id is missing"));
         }
         let request = ErasureRequest { conversation, ..ErasureRequest::default() };
-        Box::pin(self.erase_person(&scope, request, true)).await.map(Response::new)
+        Box::pin(self.erase_person(&scope, request, true)).await.map(repeatable_response)
     }
 }
 

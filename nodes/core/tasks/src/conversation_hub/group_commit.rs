@@ -80,6 +80,11 @@ impl TenantHub {
         Ok(stored)
     }
 
+    /// Returns when the shard knows of everything that was stored before.
+    pub(super) async fn catch_up(&self) -> Result<(), Status> {
+        self.join_batch(Sender::Agent, None).await.map(drop)
+    }
+
     async fn try_to_append(&self, new: &mut NewMessage) -> Result<StoredMessage, Status> {
         // The shard takes every stored conversation, so its limits apply before the message is stored.
         if new.conversation == 0 && Sender::of(new) != Sender::Agent {

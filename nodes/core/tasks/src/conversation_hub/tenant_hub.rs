@@ -75,6 +75,7 @@ impl TenantHub {
                     response.changes = Box::pin(self.wait(read)).await?;
                 }
                 Kind::ConnectedAgent(name) => lock(&self.sightings).see_agent(name),
+                Kind::CatchUp(_) => Box::pin(self.catch_up()).await?,
                 Kind::Typing(typing) => {
                     let side = if typing.agent.is_empty() { Side::Customer } else { Side::Agent };
                     lock(&self.watchers).start_typing(typing.conversation, side);

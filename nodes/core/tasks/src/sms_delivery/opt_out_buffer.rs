@@ -125,5 +125,6 @@ fn to_inbound(reply: BufferedSms, providers: &[SmsProvider]) -> SmsInbound {
         intent: reply.intent,
         is_answered: reply.is_answered,
         media_urls: Vec::new(),
+        is_in_conversation: false,
     }
 }

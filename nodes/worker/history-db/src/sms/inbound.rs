@@ -133,7 +133,7 @@ impl SmsTransaction<'_> {
         }
 
         let inserted = self.insert_row(row).await?;
-        let count = usize::from(inserted.is_some());
+        let count = usize::from(inserted.is_some() && !message.is_in_conversation);
         self.tx.count(self.scope.tenant.as_ref(), journal_total::Kind::ReceivedSms, "", count);
         Ok(inserted)
     }

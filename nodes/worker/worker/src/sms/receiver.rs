@@ -214,9 +214,12 @@ impl Receiver {
         let mut deliveries = deliveries.to_vec();
         for delivery in &mut deliveries {
             if let Delivery::Message(message) = delivery
-                && self.inbox_of(message).is_some_and(|inbox| inbox.mask_card_data)
+                && let Some(inbox) = self.inbox_of(message)
             {
-                card_data::mask_text(&mut message.text);
+                message.is_in_conversation = true;
+                if inbox.mask_card_data {
+                    card_data::mask_text(&mut message.text);
+                }
             }
         }
         let stored = self.database.receive_sms(&self.scope, &deliveries, now_ms());

@@ -92,7 +92,7 @@ impl ConversationsService {
     pub(super) async fn blocked_senders(
         &self,
         client: &Client,
-        ListBlockedSendersRequest { page_token }: ListBlockedSendersRequest,
+        ListBlockedSendersRequest { page_token, page_size }: ListBlockedSendersRequest,
     ) -> Result<ListBlockedSendersResponse, Status> {
         client.require_turns("blocking senders")?;
         let offset = if page_token.is_empty() { Ok(0) } else { page_token.parse::<u32>() };
@@ -103,9 +103,11 @@ impl ConversationsService {
         let inboxes = own.map(|(inbox, _)| inbox.name.clone()).collect();
 
         let search = conversations::ListBlocked(BlockedSenderSearch { inboxes, offset });
-        let senders = self.hubs.run_task(&client.tenant, None, search).await?;
-        let next =
-            (senders.len() == SENDERS_PER_PAGE).then_some(offset as usize + SENDERS_PER_PAGE);
+        let mut senders = self.hubs.run_task(&client.tenant, None, search).await?;
+        let size = if page_size == 0 { SENDERS_PER_PAGE } else { page_size as usize };
+        let has_more = senders.len() > size || senders.len() == SENDERS_PER_PAGE;
+        senders.truncate(size);
+        let next = has_more.then_some(offset as usize + senders.len());
         let next_page_token = next.map(|offset| offset.to_string()).unwrap_or_default();
         Ok(ListBlockedSendersResponse { senders, next_page_token })
     }

@@ -48,9 +48,7 @@ impl ConversationsService {
             self.hubs.run_task(&client.tenant, visibility, conversations::Search(search)).await?;
 
         if !conversations.is_empty() {
-            let ids = conversations.iter().map(|conversation| conversation.id).collect();
-            let query = LiveConversationQuery { ids, limit: PAGE_SIZE_MAX, ..Default::default() };
-            let open = self.query_shard(client, query).await?.conversations;
+            let open = self.live_states(client, &conversations).await?;
             // After a transfer, the previous agent finds the conversation only when it is closed.
             conversations.retain_mut(|conversation| {
                 let live = open.iter().find(|live| live.id == conversation.id);

@@ -122,8 +122,9 @@ pub(super) async fn run(
             let what = "conversation blocked";
             let rpc = ConversationsClient::list_blocked_senders;
             let fetch = async |_: u32, page_token: String| {
-                let page =
-                    cluster.send(what, ListBlockedSendersRequest { page_token }, rpc).await?;
+                let page = cluster
+                    .send(what, ListBlockedSendersRequest { page_token, page_size: 0 }, rpc)
+                    .await?;
                 Ok::<_, CliError>((page.senders, page.next_page_token))
             };
             history_queries::list(what, rows, output, fetch).await

@@ -131,6 +131,33 @@ async fn queued_message_is_blocked_when_any_number_of_its_contact_is_listed() {
 }
 
 #[tokio::test]
+async fn service_campaign_ignores_only_the_entries_for_marketing() {
+    for (test, is_sms) in TestDatabase::both().into_iter().zip([false, true]) {
+        let db = test.open();
+        let mut fixture = Fixture::running(&db, "acme", 0).await;
+        fixture.document().set_purpose(api_types::v1::ContactPurpose::Service);
+        let entries = (1..=3).map(|id| DoNotCallImportRow {
+            number: number(id),
+            from_registry: id == 1,
+            marketing_only: id == 2,
+            ..Default::default()
+        });
+        let request = AddDoNotCallRequest { entries: entries.collect(), dry_run: false };
+        fixture.import(vec![row(&[&number(1)])]).await;
+        fixture.imported(Operation::AddDoNotCall(request)).await;
+        fixture.import((2..=3).map(|id| row(&[&number(id)])).collect()).await;
+
+        if is_sms {
+            fixture.use_sms(9);
+            fixture.lease(0).await;
+            assert_eq!(fixture.submit(9).await, [1, 2].map(number));
+        } else {
+            assert_eq!(fixture.lease(3).await.len(), 2);
+        }
+    }
+}
+
+#[tokio::test]
 async fn changes_withdraw_messages_that_are_queued_or_that_the_provider_defers() {
     let hours =
         |from_minute, to_minute| Hours { weekdays: (1..=7).collect(), from_minute, to_minute };
