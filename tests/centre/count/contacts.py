@@ -20,6 +20,8 @@ from messages import count_messages
 Fact = TypeVar("Fact", Visit, Work)
 
 EMERGENCY_NUMBER = "112"
+# The ledger has only the results of this team's cases, and not their times.
+SUPPORT_TEAM = "the support team"
 
 
 def count_contacts(day: Day) -> dict[str, Contact]:
@@ -37,6 +39,11 @@ def confirm(day: Day, contacts: dict[str, Contact], findings: Findings) -> Conta
         stored_visits = sorted(visit_rows[customer], key=lambda row: (row["contact_id"], row["position"]))
         stored_work = sorted(work_rows[customer], key=lambda row: (row["agent"], unix_ms(row["ended_at"])))
         if not (contact.visits or contact.work or stored_visits or stored_work):
+            continue
+
+        if customer == SUPPORT_TEAM:
+            whole.visits += [_read(Visit, row) for row in stored_visits]
+            whole.work += [_read(Work, row) for row in stored_work]
             continue
 
         differences: list[str] = []

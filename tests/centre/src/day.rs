@@ -44,6 +44,9 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
         if options.has_old_system() {
             people::work_in_the_field(stage, &installation.site)?;
             scope.spawn(|| people::advise(stage));
+            for list in 0..people::CASES.len() {
+                scope.spawn(move || people::work_cases(stage, list));
+            }
         }
         scope.spawn(|| people::answer_messages(stage));
         scope.spawn(|| ledger.write_failure(OPERATOR, people::read_replies(stage)));
@@ -59,6 +62,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
     audit::copy_history(&installation, token, ledger)?;
     audit::review_security(&installation, ledger);
     if options.former.is_none() {
+        people::review_cases(stage);
         audit::review_units(&installation, options, &stage.api, ledger);
         ledger.write_failure(OPERATOR, figures::copy(&installation, &stage.api, ledger));
         planner::review(&installation, ledger);

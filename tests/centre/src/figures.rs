@@ -16,6 +16,7 @@ use crate::{
 /// The contacts with their customer, whom a message names in its last word.
 const CONTACTS: &str = "\
     SELECT c.contact_id, CASE \
+        WHEN c.queue IN ('cases', 'kiosk') THEN 'the support team' \
         WHEN c.channel <> 'voice' THEN substring(m.text FROM '\\+\\d+') \
         WHEN c.direction = 'inbound' THEN c.caller ELSE c.number END AS customer \
     FROM all_contacts c LEFT JOIN conversation_messages m \

@@ -64,6 +64,7 @@ pub(crate) enum Event {
     ReportedDrop { caller: String, cause: String },
     Reported { source: String, report: Value },
     Reviewed { problem: String },
+    Case { name: String, problem: String },
     Failed { error: String },
 }
 

@@ -11,6 +11,7 @@ mod hearing;
 mod messages;
 mod old_system;
 mod real_phone;
+mod support_team;
 
 use std::{
     net::{Ipv4Addr, SocketAddr, UdpSocket},
@@ -39,6 +40,7 @@ pub(crate) use self::{
     messages::{answer_messages, ask_through_http_provider, read_replies},
     old_system::hand_over,
     real_phone::work_at_home,
+    support_team::{CASES, VANISHING_AGENT, review_cases, work_cases},
 };
 use crate::{
     installation::{CUSTOMERS_PORT, GATEWAYS, Installation, Services, WEB_PORT},

@@ -19,7 +19,7 @@ use crate::ledger::Entry;
 /// A rule checks each case that it applies to.
 type Rule = fn(&Timeline<'_>, &mut Verdict);
 
-const RULES: [(&str, Rule); 27] = [
+const RULES: [(&str, Rule); 28] = [
     ("the day ran as planned", operations::day_ran_as_planned),
     ("callers are answered within 5 s", calls::callers_are_answered),
     ("no call is lost", calls::no_call_is_lost),
@@ -37,6 +37,7 @@ const RULES: [(&str, Rule); 27] = [
     ("an emergency call needs no cluster", calls::emergency_call_needs_no_cluster),
     ("callbacks and the campaign call once", routing::customers_are_called_once),
     ("messages arrive once", history::messages_arrive_once),
+    ("the support team's cases end as they should", history::cases_end_as_they_should),
     ("the history has each call and its times", history::contacts_are_right),
     ("the figures match an independent count", figures::figures_match_the_count),
     ("conversations are recorded", history::conversations_are_recorded),

@@ -14,7 +14,7 @@ use crate::{
     options::Options,
     people::{
         ADVISER, ADVISER_NUMBER, FIELD_TEAM, FORWARDING_AGENT, FORWARDING_MOBILE, LOGIN_PASSWORD,
-        PASSWORD, PROMPTS,
+        PASSWORD, PROMPTS, VANISHING_AGENT,
     },
     sandbox::SCRATCH,
 };
@@ -101,6 +101,10 @@ pub(crate) fn configure(
         .replace("$AGENT", FORWARDING_AGENT)
         .replace("$MOBILE", FORWARDING_MOBILE);
     apply(cluster, &forwarding)?;
+
+    apply(cluster, include_str!("../../config/support-team.yaml"))?;
+    let password = fs::File::open(format!("{SCRATCH}/secret"))?.into();
+    cluster.cordctl_with_input(&format!("agent set-password {VANISHING_AGENT}"), password)?;
 
     apply(cluster, &field_team(installation))?;
     let address = installation.site.old_system().to_string();

@@ -20,7 +20,7 @@ use crate::{
 };
 
 const AGENT: &str = "tara";
-const EMAIL_SENDER: &str = "kim@example.net";
+pub(super) const EMAIL_SENDER: &str = "kim@example.net";
 /// Customers retry and wait for longer than any fault lasts.
 const PATIENCE: Duration = Duration::from_secs(150);
 /// How long Twilio repeats a callback with its strongest retry policy.
@@ -159,14 +159,7 @@ fn answer(
 fn chat(stage: &Stage<'_>, customer: &str, text: &str) -> anyhow::Result<()> {
     let channel = Channel::Chat;
     let post = |operation: &str, session: &Value, body: &Value| {
-        let token = session["token"].as_str().unwrap_or_default();
-        let credentials =
-            format!("Origin: https://shop.centre.test\r\nAuthorization: Bearer {token}");
-        let client = ConversationClient { desk: stage.api.desk, credentials };
-        let line = format!("POST /chat/main/website/{operation}");
-        let (status, response) = client.request(&line, body)?;
-        anyhow::ensure!(status == 200, "{line}: {status} {response}");
-        Ok(response)
+        chat_request(stage, ("website", operation), session, body)
     };
     let session = persist("the chat opens", || post("session", &Value::Null, &json!({})))?;
     let question = json!({ "id": "m1", "text": text });
@@ -194,8 +187,23 @@ fn chat(stage: &Stage<'_>, customer: &str, text: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+pub(super) fn chat_request(
+    stage: &Stage<'_>,
+    (inbox, operation): (&str, &str),
+    session: &Value,
+    body: &Value,
+) -> anyhow::Result<Value> {
+    let token = session["token"].as_str().unwrap_or_default();
+    let credentials = format!("Origin: https://shop.centre.test\r\nAuthorization: Bearer {token}");
+    let client = ConversationClient { desk: stage.api.desk, credentials };
+    let line = format!("POST /chat/main/{inbox}/{operation}");
+    let (status, response) = client.request(&line, body)?;
+    anyhow::ensure!(status == 200, "{line}: {status} {response}");
+    Ok(response)
+}
+
 /// Repeats an attempt once a second until it succeeds.
-fn persist<T>(
+pub(super) fn persist<T>(
     description: &str,
     mut attempt: impl FnMut() -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {

@@ -36,6 +36,17 @@ pub(super) fn messages_arrive_once(day: &Timeline<'_>, verdict: &mut Verdict) {
     }
 }
 
+pub(super) fn cases_end_as_they_should(day: &Timeline<'_>, verdict: &mut Verdict) {
+    for entry in day.entries {
+        if let Event::Case { name, problem } = &entry.event {
+            verdict.check(problem.is_empty(), || {
+                format!("{name} {}: {problem}", day.when(entry.at_ms))
+            });
+        }
+    }
+    verdict.is_skipped = verdict.cases == 0;
+}
+
 pub(super) fn contacts_are_right(day: &Timeline<'_>, verdict: &mut Verdict) {
     for call in inbound_calls(day) {
         let stored = stored(day, call);

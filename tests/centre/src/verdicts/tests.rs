@@ -387,3 +387,10 @@ fn reports_must_name_the_bad_network_and_the_cause_of_a_drop() {
     expect(|day| report(day, "ida", "no-response"), &[]);
     expect(|day| report(day, "anna", "media-timeout"), &["bad networks", "their cause"]);
 }
+
+#[test]
+fn support_case_with_a_problem_fails() {
+    let case = |problem: &str| json!({ "name": "spam", "problem": problem });
+    expect(|day| day.add(0, "ugo", "case", case("")), &[]);
+    expect(|day| day.add(0, "ugo", "case", case("it is still open")), &["support team"]);
+}
