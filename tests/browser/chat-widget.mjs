@@ -97,7 +97,9 @@ async function resumes(visitor, anna, id) {
   await visitor.button('Minimise chat').click();
   await setHidden(true);
   await anna.send(id, { text: 'Sent while locked' });
+  await page.waitForFunction(() => document.title === '(1) Shop', undefined, { polling: 100 });
   await setHidden(false);
+  assert.equal(await page.title(), 'Shop');
   await visitor.button('Open chat, unread messages: 1').waitFor();
 
   const secondTab = await (await arrive(page.context())).open();
@@ -163,6 +165,45 @@ async function signedUserResumesElsewhereAndLeavesNothingBehind() {
   await forged.status('Your login could not be confirmed');
 }
 
+/** The agent is logged out, and then on a break. */
+async function answersQuestionsAndSwitchesToEmail() {
+  await apply(`${SECOND_EXAMPLE}  after_hours_inbox: offline\n  ask_name: true\n  questions: [Order number]`);
+  await asAdmin('/agents/anna/logout', {});
+  await (await (await arrive(await newDevice())).open()).sees('Nobody is available at the moment.');
+  await asAdmin('/agents/anna/login', {});
+
+  const visitor = await (await arrive(await newDevice())).open();
+  const { page } = visitor;
+  await page.getByLabel('Name').fill('Omar Haddad');
+  await page.getByLabel('Order number').fill('4711');
+  await assertAccessible(page, 'chat-questions');
+  await visitor.send('Where is it?');
+  const { id, customer, messages } = await conversationWith('Where is it?');
+  assert.equal(customer.name, 'Omar Haddad');
+  assert.match(messages[0].notices.join(), /Order number: 4711/);
+
+  // Turbo replaces the body, and a phone's photo is too large.
+  await page.evaluate(() => document.body.replaceWith(document.createElement('body')));
+  await visitor.sees('Where is it?');
+  await page.locator('[type=file]').evaluate(async (/** @type {HTMLInputElement} */ picker) => {
+    const canvas = new OffscreenCanvas(40, 30);
+    canvas.getContext('2d');
+    const files = new DataTransfer();
+    files.items.add(new File([await canvas.convertToBlob(), new Uint8Array(6 << 20)], 'photo.png', { type: 'image/png' }));
+    picker.files = files.files;
+    picker.dispatchEvent(new Event('change'));
+  });
+  await visitor.button('Download photo.jpg').waitFor();
+
+  await visitor.button('Get an answer by e-mail instead').click();
+  await page.getByLabel('E-mail').fill('omar@example.com');
+  await visitor.button('Send').click();
+  await visitor.status('We will answer by e-mail');
+  await eventually('the e-mail replaces the chat', async () => (await conversationWith('Where is it?')).inbox === 'offline');
+  await eventually('the chat ends', async () => (await asAdmin(`/conversations/${id}`)).state === 'closed');
+  await apply(SECOND_EXAMPLE);
+}
+
 async function leavesMessagesAfterHours() {
   await requestStep('cordctl: queue close web-support --until +2h');
   const leave = async (/** @type {string} */ text, /** @type {string} */ status) => {
@@ -205,6 +246,7 @@ await runScenario(async () => {
   await checkRequests(anna);
   await endsAndRatesOnSmallPhone(visitor, id);
   await signedUserResumesElsewhereAndLeavesNothingBehind();
+  await answersQuestionsAndSwitchesToEmail();
   await leavesMessagesAfterHours();
 
   for (const [language, name] of Object.entries({ de: 'Chat öffnen', ru: 'Открыть чат' })) {

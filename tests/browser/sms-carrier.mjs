@@ -12,7 +12,7 @@ import { text } from 'node:stream/consumers';
 import smpp from 'smpp';
 import * as twilio from './twilio-mock.mjs';
 
-/** @typedef {{ from: string, parts: string[], account?: string, only?: number }} Reply */
+/** @typedef {{ from: string, to?: string, parts: string[], account?: string, only?: number }} Reply */
 
 const PASSWORD = 'hush';
 /** The other mandatory fields of `submit_sm` (SMPP 3.4, section 4.4.1). */
@@ -71,10 +71,10 @@ function submit(session, pdu) {
  * Delivers a reply with one segment for each of `parts`, last part first, and returns the statuses of the responses.
  * @param {Reply} reply
  */
-function deliver({ from, parts, account = 'acme', only }) {
+function deliver({ from, to = '4930555000', parts, account = 'acme', only }) {
   const segments = parts.map((message, index) => {
     const udh = parts.length > 1 ? Buffer.from([5, 0, 3, 7, parts.length, index + 1]) : undefined;
-    return { source_addr_ton: 1, source_addr: from, dest_addr_ton: 1, destination_addr: '4930555000', short_message: { message, udh } };
+    return { source_addr_ton: 1, source_addr: from, dest_addr_ton: 1, destination_addr: to, short_message: { message, udh } };
   }).filter((_, index) => index === (only ?? index));
   return Promise.all(segments.reverse().map((segment) => new Promise((done) => {
     if (!receivers[account]) return done('unbound');

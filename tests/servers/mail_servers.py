@@ -284,10 +284,10 @@ class MailServers:
         with smtplib.SMTP("127.0.0.1", self.ports["smtp"], "client.example.net") as smtp:
             smtp.sendmail(sender, INBOX, message.replace("\n", "\r\n").encode())
 
-    def append(self, message: str, age_s: int) -> None:
+    def append(self, message: str, age_s: int, flags: str | None = None) -> None:
         """Puts an e-mail that arrived some time ago into the inbox's folder."""
         with self._log_in(INBOX) as imap:
-            imap.append("INBOX", None, time.time() - age_s, message.encode())
+            imap.append("INBOX", flags, time.time() - age_s, message.encode())
 
     def _files(self, user: str) -> list[Path]:
         files = (self.folder / "mail" / user.split("@")[0]).glob("[nc][eu][wr]/*")

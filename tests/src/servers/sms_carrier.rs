@@ -80,6 +80,15 @@ impl SmsCarrier {
         Ok(())
     }
 
+    /// Delivers a message to another number than the provider's `sender`.
+    pub fn reply_to(&self, number: &str, to: &str, text: &str) -> anyhow::Result<()> {
+        let [from, to] = [number, to].map(|it| it.trim_start_matches('+'));
+        let statuses =
+            self.post("/deliver", &json!({ "from": from, "to": to, "parts": [text] }))?;
+        ensure!(statuses == json!([0]), "the message was refused: {statuses}");
+        Ok(())
+    }
+
     /// Delivers only one of a reply's segments, and checks that it is acknowledged.
     pub fn reply_part(&self, number: &str, parts: &[&str], index: usize) -> anyhow::Result<()> {
         let reply =

@@ -78,6 +78,35 @@ fn the_example_is_routed_and_explained() -> anyhow::Result<()> {
 }
 
 #[test]
+fn the_further_examples_run() -> anyhow::Result<()> {
+    let billing = "kind: Queue\nname: billing\nchannel: chat";
+    let agent = "kind: Agent\nname: anna$\nqueues: [old]\nstart: not-ready";
+    let fixture = ConversationFixture::lease(&format!("{TWO_QUEUES}---\n{billing}\n---\n{agent}"))?;
+    let guide = fs::read_to_string(GUIDE)?;
+    let blocks = guide.split("```sh\n").skip(2).filter_map(|rest| rest.split("```").next());
+    let lines: Vec<&str> = blocks.flat_map(str::lines).collect();
+    ensure!(lines.len() >= 5, "{lines:?}");
+
+    for (index, line) in lines.into_iter().enumerate() {
+        let (command, quoted) = line.split_once(" '").unwrap_or((line, ""));
+        let mut words: Vec<String> = command.split(' ').skip(1).map(str::to_owned).collect();
+        for (position, word) in words.iter_mut().enumerate().filter(|(_, word)| *word == "ID") {
+            *word =
+                fixture.api.post_message("messenger", &format!("{index}-{position}"), "1", "Hi")?;
+            fixture.api.act(word, "pick", &json!({ "agent": fixture.cluster.expand("anna$") }))?;
+            if line.contains("reopen") {
+                fixture.api.act(word, "close", &json!({}))?;
+            }
+        }
+        words.extend(quoted.strip_suffix('\'').map(str::to_owned));
+        let printed =
+            fixture.cluster.query(&words.iter().map(String::as_str).collect::<Vec<_>>())?;
+        ensure!(printed["changed"].is_null() || printed["changed"] == 2, "{line}: {printed}");
+    }
+    Ok(())
+}
+
+#[test]
 fn the_explanation_says_why_a_conversation_waits() -> anyhow::Result<()> {
     let documents = format!("{TWO_QUEUES}---\nkind: Agent\nname: anna$\nqueues: [old]\n");
     let fixture = ConversationFixture::lease(&documents)?;

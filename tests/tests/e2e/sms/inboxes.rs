@@ -19,7 +19,12 @@ const HTTP_INBOX: &str =
 fn start(options: DevClusterOptions) -> anyhow::Result<(Centre, ConversationClient)> {
     let centre = Centre::start(options)?;
     let documents = examples("sms-inbox.md", &centre.carrier, centre.desk)?;
-    centre.cluster.apply(&format!("{documents}--- {HTTP_INBOX}"))?;
+    let port = centre.carrier.smpp_port;
+    let provider = format!(
+        "{{ kind: SmsProvider, name: carrier, sender: '+4930555000', other_senders: ['+4930555009'], \
+         smpp: {{ host: 127.0.0.1, port: {port}, system_id: acme, secret: smpp-password }} }}"
+    );
+    centre.cluster.apply(&format!("{documents}--- {HTTP_INBOX}\n--- {provider}"))?;
     centre.cluster.query(&["agent", "login", "clara"])?;
     centre.cluster.query(&["agent", "ready", "clara"])?;
 
@@ -128,10 +133,13 @@ fn answer_listed_customers(centre: &Centre, api: &ConversationClient) -> anyhow:
         |to| cluster.query(&["conversation", "start", "support-number", "--to", to, "Hello"]);
     ensure!(start(listed).is_err() && start(UNDELIVERABLE).is_ok());
 
-    centre.carrier.reply(listed, &["My card was stolen"])?;
+    centre.carrier.reply_to(listed, "+4930555009", "My card was stolen")?;
     let id = conversation_of(api, listed).context("the question is not stored")?;
+    let shown = api.conversation(&id)?;
+    ensure!(shown["state"] != "closed", "a new conversation is shown as closed: {shown}");
     api.reply(&id, "r1", "We have blocked it.")?;
-    ensure!(centre.carrier.wait_for_submit(listed)?["text"] == "We have blocked it.");
+    let answer = centre.carrier.wait_for_submit(listed)?;
+    ensure!(answer["text"] == "We have blocked it." && answer["from"] == "4930555009", "{answer}");
     centre.carrier.reply(listed, &["STOP"])?;
     ensure!(api.reply(&id, "r2", "Anything else?").is_err(), "STOP was ignored");
 

@@ -81,6 +81,8 @@ fn agent_copies_forwards_corrects_the_customer_and_writes_first() -> anyhow::Res
 #[test]
 fn age_counts_from_the_arrival_at_the_mail_server() -> anyhow::Result<()> {
     let (fixture, _servers) = lease("import_days: 2,", |servers| {
+        let answered = format!("From: {SAM}\r\nSubject: Settled\r\n\r\nHello\r\n");
+        servers.call(&json!(["append", answered, 6 * 3_600, "(\\Answered)"]))?;
         let message = format!("From: {KIM}\r\nSubject: Old\r\n\r\nHello\r\n");
         servers.call(&json!(["append", message, 5 * 3_600])).map(drop)
     })?;
@@ -88,5 +90,48 @@ fn age_counts_from_the_arrival_at_the_mail_server() -> anyhow::Result<()> {
         fixture.cluster.query_until(&["conversation", "list"], |it| it[0]["subject"] == "Old")?;
     let since_ms = open[0]["unanswered_since_ms"].as_u64().context("it is not unanswered")?;
     ensure!((tests::condition_polling::unix_ms() - since_ms) / 3_600_000 == 5, "{open}");
+    let settled = fixture.api.conversation(&wait_for_subject(&fixture.api, "Settled")?)?;
+    ensure!(open[1].is_null() && settled["state"] == "closed", "{settled}");
+    Ok(())
+}
+
+#[test]
+fn unusual_emails_are_explained_and_replies_share_a_login() -> anyhow::Result<()> {
+    let (fixture, servers) = lease("", |_| Ok(()))?;
+    let api = &fixture.api;
+    let event = "BEGIN:VEVENT\nSUMMARY:Review\nDTSTART:20300102T093000Z\nEND:VEVENT";
+    let invitation = format!("Content-Type: text/calendar; name=invite.ics\n\n{event}");
+    let japanese = "Content-Type: text/plain; charset=cp932\nContent-Transfer-Encoding: base64";
+    let cases = [
+        ("Meeting", invitation.as_str(), "invitation: Review, 2030-01-02 09:30 UTC"),
+        (
+            "Outlook",
+            "Content-Type: application/ms-tnef; name=winmail.dat\n\nx",
+            "Open it with Outlook",
+        ),
+        ("Japanese", &format!("{japanese}\n\nh0CT+pZ7"), "①日本"),
+        ("Forged", "Authentication-Results: mx; dmarc=fail\n\nHello", r#""verified":false"#),
+        ("Auto reply: how do I switch it off?", "\nPlease help", r#""verified":true"#),
+    ];
+    let mut id = String::new();
+    for (subject, rest, expected) in cases {
+        let message = format!("From: {KIM}\nSubject: {subject}\n{rest}\n").replace('\n', "\r\n");
+        servers.call(&json!(["append", message, 0]))?;
+        id = wait_for_subject(api, subject)?;
+        let shown = api.conversation(&id)?;
+        ensure!(shown.to_string().contains(expected) && shown["state"] != "closed", "{shown}");
+    }
+
+    let connections = || {
+        let logs = servers.call(&json!(["logs"]))?.to_string();
+        anyhow::Ok(logs.matches(": connect from").count())
+    };
+    let mut counts = Vec::new();
+    for number in 1..=3 {
+        api.reply(&id, &format!("r{number}"), "Like this")?;
+        servers.wait_for_email(KIM, number)?;
+        counts.push(connections()?);
+    }
+    ensure!(counts[0] > 0 && counts[2] == counts[0], "{counts:?}");
     Ok(())
 }

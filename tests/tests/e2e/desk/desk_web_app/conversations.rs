@@ -1,5 +1,5 @@
 //! Tests chat, SMS and e-mail in the web application. The browser steps are in
-//! `tests/browser/conversations.mjs` and `tests/browser/blended-demo.mjs`.
+//! `tests/browser/conversations.mjs`, `tests/browser/support-desk.mjs` and `tests/browser/blended-demo.mjs`.
 
 use std::{fs, sync::Arc};
 
@@ -12,6 +12,7 @@ use tests::{
     phones::sip_test_phone::{CallAnswerPolicy, SipTestPhone},
     port_reservation::ReservedPortRange,
     processes::dev_cluster::{DevCluster, DevClusterOptions},
+    servers::mail_servers::{self, MailServers},
 };
 
 use super::run_browser_script;
@@ -40,6 +41,49 @@ const VISITOR_PHONE: &str = "+442079460123";
 fn agent_and_supervisor_handle_conversations() -> anyhow::Result<()> {
     let mut cluster = DevCluster::start(DevClusterOptions::one_node(CONFIG))?;
     run_browser_script(&mut cluster, "conversations", "", |_, _| Ok(()))
+}
+
+#[test]
+fn support_team_writes_first_and_clears_a_backlog() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let (servers, crm_port) = (MailServers::start(&ports)?, ports.next_range(1)?);
+    let config = format!(
+        "--- {{ kind: Centre, name: main, embed_origins: ['http://localhost:{crm_port}'] }}
+--- {{ kind: Queue, name: mail, channel: email, wrap_up_seconds: 0 }}
+--- {{ kind: Queue, name: complaints, channel: email, ring_seconds: 120 }}
+--- {{ kind: Inbox, name: messenger, type: api, route: {{ queue: mail }} }}
+--- {{ kind: Agent, name: anna, password: anna-secret, queues: [mail], start: not-ready }}
+--- {{ kind: Agent, name: boris, password: boris-secret, queues: [complaints] }}
+--- {{ kind: Agent, name: petra, password: petra-secret, role: admin }}"
+    );
+    let cluster = DevCluster::start_on(ports, DevClusterOptions::one_node(&config))?;
+    let ConversationFixture { mut cluster, api } = ConversationFixture::connect(cluster)?;
+    mail_servers::set_secret(&cluster, mail_servers::SECRET)?;
+    let inbox = servers.inbox(&servers.password_logins(), "");
+    cluster.apply(&inbox.replacen("channel: email", "channel: email\nwrap_up_seconds: 0", 1))?;
+
+    let wait_for_state = |subject: &str, state: &str| {
+        let path = format!("/conversations?state={state}&text={subject}");
+        wait_for(&path, || api.get(&path).ok().filter(|it| it["conversations"][0].is_object()))
+    };
+    run_browser_script(&mut cluster, "support-desk", &crm_port.to_string(), |_, request| {
+        let request: Value = serde_json::from_str(request)?;
+        let text = |index: usize| request[index].as_str().unwrap_or_default();
+        match text(0) {
+            "send" => {
+                servers.send(text(1), text(2))?;
+                wait_for_state("Teapot", "queued").map(drop)
+            }
+            "closed" => wait_for_state(text(1), "closed").map(drop),
+            _ => {
+                let count = serde_json::from_value(request[2].clone())?;
+                let email = servers.wait_for_email(text(1), count)?;
+                let mut headers = request[3].as_object().into_iter().flatten();
+                ensure!(headers.all(|(name, value)| email[name] == *value), "{request}: {email}");
+                Ok(())
+            }
+        }
+    })
 }
 
 #[test]
