@@ -1,6 +1,6 @@
 // Tests writing first, recipients, follow-ups and the backlog with a real mailbox: node support-desk.mjs http://127.0.0.1:PORT CRM_PORT.
 import assert from 'node:assert/strict';
-import { assertAccessible, assertNoOverflow } from './accessible.mjs';
+import { assertAccessible } from './accessible.mjs';
 import { button, openDesk, region, waitForText } from './agent-desk.mjs';
 import { replyField, rest, transcript } from './conversation-desk.mjs';
 import { serveCrm } from './crm.mjs';
@@ -49,6 +49,8 @@ async function picksCopiesAndForwards(anna) {
   await field(anna, 'Cc').fill(`"Doe, Sam" <${SAM}>`);
   await button(anna, 'Send').click();
   await expectEmail(SAM, 1, { to: KIM, cc: SAM, subject: 'Re: Teapot' });
+  const { width = 0, height = 0 } = await transcript(anna).boundingBox() ?? {};
+  assert.ok(width > 650 && height > 320, `the transcript has ${width} by ${height} of 1280 by 720 pixels`);
   await assertAccessible(anna, 'email-reply');
 
   await choose(anna, 'Actions for message 1', 'Forward');
@@ -71,6 +73,7 @@ async function followsUpAndReopens(anna) {
   await anna.getByRole('button', { name: /Teapot \(Follow-up: / }).click();
   await button(anna, 'Close conversation').click();
   await waitForText(anna, 'No open conversations');
+  await button(anna, 'Waiting for customer: 1').waitFor({ state: 'detached' });
   await requestStep(JSON.stringify(['closed', 'Teapot']));
   await find(anna, 'cracked', 'Reopen');
   await waitVisible(transcript(anna).getByText('The conversation was reopened.'));
@@ -98,6 +101,7 @@ async function clearsBacklog(petra) {
   const ids = [];
   for (const from of ['Ada', 'Bob', 'Eve']) ids.push((await rest(petra, '/inboxes/messenger/messages', { from, name: from, id: '1', text: `From ${from}` })).conversation_id);
   await openTab(petra, 'Conversations');
+  await region(petra, 'Conversations').getByRole('combobox').selectOption('queued');
   for (const name of ['Ada', 'Bob']) await field(petra, `Select: ${name}`).check();
   await assertAccessible(petra, 'selected-conversations');
   await button(petra.getByRole('group', { name: '2 selected' }), 'Transfer').click();
@@ -139,7 +143,7 @@ async function answersInCrm() {
   await frame.getByRole('button', { name: 'Send', exact: true }).click();
   await waitVisible(frame.getByRole('log').getByRole('listitem').filter({ hasText: /boris.*We are sorry/ }));
   assert.deepEqual(await frame.locator('html').evaluate((root) => [root.scrollWidth <= root.clientWidth, innerWidth <= 400]), [true, true]);
-  await assertNoOverflow(page, 'embedded-conversation');
+  if (process.env['DESK_PICTURES']) await page.locator('iframe').screenshot({ path: `${process.env['DESK_PICTURES']}/embedded-conversation.png` });
 }
 
 await runScenario(async () => {

@@ -74,7 +74,7 @@ export default function AgentConversations({ agent }: { agent: DeskAgent }): VNo
         {shown ? <div class="conversation-tabs" role="tablist" aria-label={t.conversations} onKeyDown={onKeyDown}>{ids.map(tab)}</div> : <h2>{t.noConversations}</h2>}
         {ids.length > 1 && <Button icon="right" variant="plain" label={t.nextConversation} shortcut="j" onClick={() => workspace.select(neighbour(1), { focus: true })} />}
         <div class="buttons conversation-tools">
-          <WaitingMenu agent={agent} />
+          <WaitingMenu agent={agent} tabs={ids} />
           <Button icon="search" onClick={() => setFinding(true)}>{t.findConversation}</Button>
           <WriteButton />
         </div>
@@ -88,10 +88,10 @@ export default function AgentConversations({ agent }: { agent: DeskAgent }): VNo
 }
 
 /** Lists the agent's conversations that wait for their customers. */
-function WaitingMenu({ agent }: { agent: DeskAgent }): VNode | null {
+function WaitingMenu({ agent, tabs }: { agent: DeskAgent, tabs: string[] }): VNode | null {
   const workspace = useWorkspace();
   const query = useQuery(() => rpc('Conversations/ListOpenConversations', { agent: agent.name, states: ['CONVERSATION_STATE_WAITING_FOR_CUSTOMER'] }),
-    [agent.name, agent.conversations.map(({ id }) => id).join()]);
+    [agent.name, agent.conversations.map(({ id }) => id).join(), tabs.join()]);
   useRefresh(query, WAITING_REFRESH_MS);
   if (!query.data?.total) return null;
 
