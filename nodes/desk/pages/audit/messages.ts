@@ -124,6 +124,7 @@ export const actionLabels = defineMessages({
   'Desk.CreateEmbedSession': ['Log in to the embedded phone', 'Im eingebetteten Telefon anmelden', 'Вход во встроенный телефон'],
   'Desk.EndSession': ['Log out', 'Abmelden', 'Выход'],
   'Tokens.CreateToken': ['Create an API token', 'API-Token erstellen', 'Создание токена API'],
+  'Tokens.CreateScopedToken': ['Create an API token', 'API-Token erstellen', 'Создание токена API'],
   'Tokens.RevokeToken': ['Revoke an API token', 'API-Token widerrufen', 'Отзыв токена API'],
   'Recordings.GetRecordingAudio': ['Play or download a recording', 'Aufzeichnung abspielen oder herunterladen', 'Прослушивание или скачивание записи'],
   'Recordings.DeleteRecording': ['Delete a recording', 'Aufzeichnung löschen', 'Удаление записи'],

@@ -136,9 +136,9 @@ pub(super) const SHIFTS: FileFormat = FileFormat {
         (Column::Exception, "exception,exception code,time off reason,absence,abwesenheit"),
     ],
     decisive_words: "timezone zeitzone exception absence absent abwesenheit timeoff vacation holiday \
-                     leave sickness sick pto urlaub krank",
+                     leave sickness sick pto off dayoff urlaub krank",
     decisive_values: "am pm a.m. p.m. vacation vac holiday leave pto sick training meeting coaching \
-                      lunch break absent absence off urlaub krank schulung abwesend frei",
+                      lunch break absent absence off restday noshow urlaub krank schulung abwesend frei",
     doubtful_words: "status break lunch meal pause cancel approv label queue channel media offset",
     grid: [Column::Agent, Column::Start],
     description: "agent, start and end, and optionally date and activity",

@@ -170,6 +170,14 @@ fn values_of_an_unknown_column_can_stop_an_import() {
         "Foo=Absent",
         "Foo=off",
         "Place=Asia/Manila",
+        "=Asia/Manila",
+        "=Absent",
+        "Day off=TRUE",
+        "Foo=Off-duty",
+        "Foo=No show",
+        "Foo=UTC+8",
+        "Foo=Eastern Standard Time",
+        "Location=asia/manila",
     ] {
         let error = read_shifts(&file(text(column)), &of_queue()).expect_err(column);
         assert!(error.message.contains("could change what the rows mean"), "{error:?}");
@@ -219,6 +227,8 @@ fn subtotals_are_not_added_to_their_parts() {
     for label in ["Grand Total", "Sub-total", "Sales Total", "Zwischensumme"] {
         assert_eq!(history(&text.replace("All", label), &of_queue()), calls, "{label}");
     }
+    let queues = "start,queue,calls\n2026-05-04 09:00,q,1\n2026-05-04 09:00,Grand Total,1";
+    assert_eq!(history(queues, &ReadOptions::default()).len(), 1);
     let unknown_language = text.replace("All,20", ",3");
     assert_eq!(history(&unknown_language, &of_queue())[0], "||2026-05-04 09:00:00|23|0");
 }

@@ -26,6 +26,9 @@ const QUOTED_CHARS_MAX: usize = 60;
 /// The normalised labels of rows that sum up other rows.
 const TOTAL_LABELS: &str = "total totals grandtotal subtotal sum summary average summe gesamt \
     gesamtsumme zwischensumme gesamtergebnis ergebnis totalgeneral itogo vsego";
+/// The labels that no queue has as its name.
+const CERTAIN_TOTAL_LABELS: [&str; 5] =
+    ["grandtotal", "subtotal", "gesamtsumme", "zwischensumme", "gesamtergebnis"];
 
 /// A row below a header, or one day of it in a grid.
 #[derive(Clone)]
@@ -269,8 +272,12 @@ impl<'a> DataRow<'a> {
         let has_no_time = self.cell(Column::Start).is_none() && self.cell(Column::Date).is_none();
         let is_label =
             |text: &str| is_total_label(text) || has_no_time && text.split(' ').any(is_total_label);
+        let is_certain =
+            || CERTAIN_TOTAL_LABELS.contains(&&*normalize_header(self.text(Column::Queue)));
         self.row.cells().any(|(_, cell)| is_label(cell.text))
-            && (is_time(Column::Start) != Some(true) || is_time(Column::Date) == Some(false))
+            && (is_time(Column::Start) != Some(true)
+                || is_time(Column::Date) == Some(false)
+                || is_certain())
     }
 
     /// Recognises a footer, such as "Exported by Anna". A truncated row is not one.

@@ -46,18 +46,16 @@ pub(super) fn check_columns(
     let mut filled: BTreeMap<usize, bool> = BTreeMap::new();
     for (index, cell) in (layout.body..table.row_count()).flat_map(|at| table.row(at).cells()) {
         if !is_negation(cell.text) {
-            // A longer text is a remark.
-            let mut words = cell.text.split_whitespace();
-            *filled.entry(index).or_default() |= words.clone().nth(2).is_none()
-                && (words.any(|word| values.iter().any(|it| it.eq_ignore_ascii_case(word)))
-                    || zone_names(cell.text).next().is_some());
+            *filled.entry(index).or_default() |= is_decisive_value(cell.text, &values);
         }
     }
     filled.retain(|index, _| !is_read(*index));
 
     let mut ignored = Vec::new();
     let mut doubtful = Vec::new();
-    for (index, title) in layout.titles().filter(|(index, _)| !is_read(*index)) {
+    let mut titles = BTreeMap::from_iter(filled.keys().map(|at| (*at, column_letters(*at))));
+    titles.extend(layout.titles().map(|(index, title)| (index, title.to_owned())));
+    for (&index, title) in titles.iter().filter(|(index, _)| !is_read(**index)) {
         match filled.get(&index) {
             Some(is_decisive) if *is_decisive || mentions(title, format.decisive_words) => {
                 return Err(format!(
@@ -69,9 +67,6 @@ pub(super) fn check_columns(
             Some(_) if mentions(title, format.doubtful_words) => doubtful.push(quote(title)),
             _ => ignored.push(quote(title)),
         }
-    }
-    if layout.header_row.is_none() {
-        ignored.extend(filled.into_keys().map(column_letters));
     }
 
     if !ignored.is_empty() {
@@ -125,6 +120,23 @@ pub(super) fn stated_zone<'a>(
         ));
     }
     ""
+}
+
+/// Returns whether a cell names a time zone or one of the `values`. A longer text is a remark.
+fn is_decisive_value(text: &str, values: &[&str]) -> bool {
+    let is_value = |word: &str| values.iter().any(|it| it.eq_ignore_ascii_case(word));
+    let is_area =
+        |(area, _): (&str, &str)| ZONE_AREAS.split(' ').any(|it| it.eq_ignore_ascii_case(area));
+    match text.split_whitespace().take(5).count() {
+        0..=2 => {
+            text.split([' ', '-']).any(is_value)
+                || is_value(&text.replace(' ', ""))
+                || text.trim().split_once('/').is_some_and(is_area)
+                || suggests_zone(text)
+        }
+        3..=4 => ["Standard Time", "Daylight Time"].iter().any(|it| text.trim().ends_with(it)),
+        _ => false,
+    }
 }
 
 fn mentions(title: &str, wanted: &str) -> bool {

@@ -21,7 +21,7 @@ const BUILT_IN: [(ActivityKind, &str); 4] = [
     ),
     (
         ActivityKind::Absence,
-        "vacation,holiday,leave,pto,time off,sick,urlaub,krank,отпуск,больничный",
+        "vacation,holiday,leave,pto,time off,sick,absent,absence,urlaub,krank,abwesend,отпуск,больничный",
     ),
 ];
 
