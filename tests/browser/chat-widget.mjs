@@ -197,9 +197,11 @@ async function answersQuestionsAndSwitchesToEmail() {
 
   await visitor.button('Get an answer by e-mail instead').click();
   await page.getByLabel('E-mail').fill('omar@example.com');
+  assert.equal((await asAdmin(`/conversations/${id}`)).state, 'queued', 'the chat keeps its place until the e-mail exists');
   await visitor.button('Send').click();
-  await visitor.status('We will answer by e-mail');
-  await eventually('the e-mail replaces the chat', async () => (await conversationWith('Where is it?')).inbox === 'offline');
+  await visitor.status('Thank you');
+  const email = await eventually('the e-mail replaces the chat', () => conversationWith('Where is it?').then((it) => it.inbox === 'offline' && it));
+  assert.equal(email.messages[0].attachments[0].name, 'photo.jpg');
   await eventually('the chat ends', async () => (await asAdmin(`/conversations/${id}`)).state === 'closed');
   await apply(SECOND_EXAMPLE);
 }

@@ -57,6 +57,12 @@ async function picksCopiesAndForwards(anna) {
   await field(dialog(anna), 'To').fill(ROBOT);
   await button(dialog(anna), 'Send').click();
   await expectEmail(ROBOT, 1, { to: ROBOT, subject: 'Fwd: Teapot' });
+  await field(anna, 'To').fill(ROBOT);
+  await field(anna, 'Cc').fill('');
+  await replyField(anna).fill('Is it in stock?');
+  await button(anna, 'Send').click();
+  await expectEmail(ROBOT, 2, { to: ROBOT, subject: 'Re: Teapot' });
+  assert.equal(await field(anna, 'To').inputValue(), KIM, 'the next reply is for the customer again');
   await choose(anna, 'More actions', 'Change the customer');
   await field(dialog(anna), 'E-mail').fill(SAM);
   await button(dialog(anna), 'Save').click();
@@ -92,7 +98,7 @@ async function writesFirst(anna) {
   await dialog(anna).locator('[type="file"]').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('Name:') });
   await assertAccessible(anna, 'new-message');
   await button(dialog(anna), 'Send').click();
-  await expectEmail(ROBOT, 2, { subject: 'Your form', attachments: { 'form.txt': 'Name:' } });
+  await expectEmail(ROBOT, 3, { subject: 'Your form', attachments: { 'form.txt': 'Name:' } });
   await waitForText(transcript(anna), 'Please sign it.');
 }
 

@@ -1,7 +1,7 @@
 //! Masks payment card data in written text and in sanitised HTML (ADR 0176).
 //!
-//! A card number has the prefix and the length of a card scheme, is written in one piece or in a card's
-//! groups, and passes the Luhn check. A security code has no such form, so it needs a cue before it.
+//! A card number has the prefix and the length of a card scheme, is written in one piece or in
+//! groups, and passes the Luhn check. A security code has no such form, so it needs a cue beside it.
 //! Every masked digit becomes an asterisk, which keeps markup intact. A number keeps its last four.
 
 use std::ops::Range;
@@ -12,19 +12,16 @@ const KEPT_DIGITS: usize = 4;
 const GAP_CHARS_MAX: usize = 6;
 /// How far a cue may be from its digits, in characters.
 const CUE_CHARS_MAX: usize = 40;
-/// The groups in which cards print their numbers.
-const GROUPINGS: [&[usize]; 9] = [
-    &[4, 4, 4, 4, 3],
-    &[4, 4, 4, 4],
-    &[4, 4, 4, 3],
-    &[4, 4, 4, 2],
-    &[4, 4, 4, 1],
-    &[4, 6, 5],
-    &[4, 6, 4],
-    &[8, 8],
-    &[4, 4, 8],
-];
-const CODE_CUES: [&str; 17] = [
+/// The most groups in which people write a card's number.
+const GROUPS_MAX: usize = 6;
+/// What stands between a cue and its code, as in `CVV (3 digits): 123`.
+const LENGTH_HINTS: [&str; 8] =
+    ["3 or 4", "3 digit", "4 digit", "3-digit", "4-digit", "3-stellig", "3 ziffern", "3 цифры"];
+/// What joins a code with a cue after it, as in `123 is the CVV`.
+const LINKS: [&str; 5] = [" is the ", " is my ", " ist die ", " ist der ", " ("];
+const CODE_CUES: [&str; 19] = [
+    " cid ",
+    " cid:",
     "cvv",
     "cvc",
     "cvn",
@@ -158,43 +155,77 @@ fn card_groups(text: &[Shown], groups: &[Range<usize>]) -> Option<usize> {
         return None;
     }
 
+    let words = || words_before(text, first.start);
+    let names_card = || {
+        let around = words() + &words_after(text, first.end);
+        CARD_CUES.iter().any(|cue| around.contains(cue))
+    };
     let is_gap = |pair: &[Range<usize>]| {
         let gap = &text[pair[0].end..pair[1].start];
-        gap.len() <= GAP_CHARS_MAX && gap.iter().all(|it| is_separator(it.character))
-    };
-    let fits = |lengths: &&[usize]| {
-        groups.get(..lengths.len()).is_some_and(|groups| {
-            groups.iter().map(Range::len).eq(lengths.iter().copied())
-                && groups.windows(2).all(is_gap)
-        })
+        let separates =
+            |it: &Shown| is_separator(it.character) || it.character == ',' && names_card();
+        gap.len() <= GAP_CHARS_MAX && gap.iter().all(separates)
     };
     let is_card = |count: &usize| {
-        let shown = groups[..*count].iter().flat_map(|group| &text[group.clone()]);
+        let own = &groups[..*count];
+        let shown = own.iter().flat_map(|group| &text[group.clone()]);
         let digits: Vec<u32> = shown.take(20).filter_map(|it| digit(it.character)).collect();
-        has_card_form(&digits) && passes_luhn_check(&digits)
+        // A German phone number without its plus sign has the form of an old Visa card.
+        has_card_form(&digits)
+            && passes_luhn_check(&digits)
+            && is_card_grouping(own, digits.len())
+            && own.windows(2).all(is_gap)
+            && (digits.len() > 13 || names_card())
     };
-    let count = GROUPINGS.into_iter().filter(fits).map(<[usize]>::len).chain([1]).find(is_card)?;
+    let count = (1..=groups.len().min(GROUPS_MAX)).rev().find(is_card)?;
 
     // One in ten numbers passes the check. Order numbers are rarely written in a card's groups.
-    let words = words_before(text, first.start);
-    let last = |cues: &[&str]| cues.iter().filter_map(|cue| words.rfind(cue)).max();
-    let is_reference = last(&REFERENCE_CUES).is_some() && last(&CARD_CUES).is_none();
-    let is_iban = words.contains("iban") && last(&CARD_CUES).is_none();
-    (!is_iban && (count > 1 || !is_reference)).then_some(count)
+    let words = words();
+    let is_reference = words.contains("iban") || count == 1 && ends_with_reference_cue(&words);
+    (!is_reference || CARD_CUES.iter().any(|cue| words.contains(cue))).then_some(count)
+}
+
+/// Accepts the groups that cards print, and any slip within the usual 15 or 16 digits.
+fn is_card_grouping(groups: &[Range<usize>], digits: usize) -> bool {
+    let lengths = Vec::from_iter(groups.iter().map(Range::len));
+    match lengths[..] {
+        [_] | [8, 8] | [4, 6, 4] | [4, 4, 4, 1 | 2] | [4, 4, 4, 4, 3] => true,
+        [4, second, ..] => second >= 4 && matches!(digits, 15 | 16),
+        _ => false,
+    }
+}
+
+/// Returns whether a cue such as "order" is about the next number: in its sentence, and without another.
+fn ends_with_reference_cue(words: &str) -> bool {
+    let is_direct = |between: &str| {
+        let between = between.replace("no.", "").replace("nr.", "").replace('\r', "");
+        !between.contains(|it| digit(it).is_some() || matches!(it, '.' | '!' | '?'))
+            && !between.contains("\n\n")
+    };
+    REFERENCE_CUES.iter().filter_map(|cue| Some(words.rsplit_once(cue)?.1)).any(is_direct)
 }
 
 fn is_security_code(text: &[Shown], group: &Range<usize>) -> bool {
     if !(3..=4).contains(&group.len()) {
         return false;
     }
-    let words = words_before(text, group.start);
+    let words = format!(" {}", words_before(text, group.start));
     let after_cue = CODE_CUES.iter().filter_map(|cue| Some(words.rsplit_once(cue)?.1));
     // Only the first number after a cue is the code. The 2 of `CVV2` is part of the cue.
     let is_first = |between: &str| {
         let between = between.strip_prefix('2').unwrap_or(between);
+        let between = LENGTH_HINTS.iter().fold(between.to_owned(), |rest, it| rest.replace(it, ""));
         !between.contains(|it| it == '*' || digit(it).is_some()) && !between.contains(". ")
     };
+
+    let following = words_after(text, group.end);
+    let named = LINKS.iter().find_map(|link| following.strip_prefix(link));
     after_cue.into_iter().any(is_first)
+        || named.is_some_and(|rest| CODE_CUES.iter().any(|cue| rest.starts_with(cue.trim())))
+}
+
+fn words_after(text: &[Shown], index: usize) -> String {
+    text[index..].iter().take(CUE_CHARS_MAX).flat_map(|it| it.character.to_lowercase()).collect()
 }
 
 fn words_before(text: &[Shown], index: usize) -> String {
@@ -267,6 +298,17 @@ mod tests {
             ("2029 4111 1111 1111 1111 123", "2029 **** **** **** 1111 123"),
             ("４１１１１１１１１１１１１１１１", "************１１１１"),
             ("Pay the order with 4111111111111111", "Pay the order with ************1111"),
+            (
+                "Thanks for the order.\n\n4242424242424242",
+                "Thanks for the order.\n\n************4242",
+            ),
+            ("Order 12345\n4242424242424242", "Order 12345\n************4242"),
+            ("4242 42424242 4242", "**** ******** 4242"),
+            ("4242 4242 4242 424 2", "**** **** **** 424 2"),
+            ("Card: 4242, 4242, 4242, 4242", "Card: ****, ****, ****, 4242"),
+            ("CVV/CVC (3 digits): 123", "CVV/CVC (3 digits): ***"),
+            ("Amex CID 1234", "Amex CID ****"),
+            ("123 is the CVV", "*** is the CVV"),
             ("Die Prüfnummer ist 737", "Die Prüfnummer ist ***"),
         ] {
             assert_eq!(masked(text), expected);
@@ -279,6 +321,10 @@ mod tests {
         for text in [
             "4111 1111 1111 1112",
             "Order 4111111111111111 is late",
+            "Order no. 4111111111111111",
+            "Rooms 4242, 4242, 4242, 4242",
+            "Ring 4222222222222",
+            "We decided 1234 times",
             "Call +4915112345672 or 030 1234 5678",
             "IBAN DE89 4111 1111 1111 1111 00",
             "302-1234567-1234567, 123 items",

@@ -166,7 +166,11 @@ pub(crate) fn normalise(mut document: Document) -> Document {
             }
         }
         Document::Inbox(inbox) => {
-            (inbox.origins, inbox.provider, inbox.chat, inbox.email) = Default::default();
+            (inbox.origins, inbox.provider, inbox.email) = Default::default();
+            let seconds = inbox.chat.take().map(|chat| chat.abandon_seconds).filter(|it| *it > 0);
+            seconds
+                .into_iter()
+                .for_each(|it| inbox.chat.get_or_insert_default().abandon_seconds = it);
         }
         Document::Centre(centre) => {
             (centre.egress_deny, centre.egress_allow) = Default::default();

@@ -50,7 +50,7 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
     log.scrollToEnd();
   });
 
-  const byEmail = button({ class: 'by-email' }, () => { chat.switchToEmail(); }, texts.leaveEmail);
+  const byEmail = button({ class: 'by-email' }, () => { chat.toggleEmail(); }, texts.leaveEmail);
   const cancel = button({ class: 'secondary' }, () => { confirmEnd(false); }, texts.cancel);
   const confirmation = element('div', { class: 'bar', role: 'group', 'aria-label': texts.confirmEnd }, texts.confirmEnd,
     element('div', { class: 'row choices' }, cancel, button({ class: 'primary' }, () => {
@@ -107,7 +107,8 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
     setText(badge, String(unread));
     end.hidden = !chat.status || hasEnded || isConfirmingEnd;
     confirmation.hidden = !isConfirmingEnd || hasEnded;
-    composer.render(hasEnded || isConfirmingEnd, !!formText);
+    composer.render(hasEnded || isConfirmingEnd, !!formText || chat.prefersEmail);
+    setText(byEmail, chat.prefersEmail ? texts.cancel : texts.leaveEmail);
     byEmail.hidden = !settings.offers_email || chat.status?.state !== 'queued' || hasEnded || messages.some(({ kind }) => kind === 'agent');
     ending.hidden = !hasEnded;
     survey.hidden = !settings.survey || isRated || !messages.some(({ kind }) => kind === 'agent');
@@ -140,16 +141,16 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
 }
 
 /** Returns the text above the form for a message that is answered later, or an empty one if a chat can begin. */
-function textOfForm({ session, prefersEmail }: VisitorChat, settings: ChatWidgetSettings, texts: Texts): string {
+function textOfForm({ session }: VisitorChat, settings: ChatWidgetSettings, texts: Texts): string {
   if (session?.after_hours) return settings.after_hours_text || texts.afterHours;
-  if (prefersEmail) return texts.byEmail;
   return settings.offers_email && session?.unstaffed ? texts.unstaffed : '';
 }
 
-function statusText({ problem, status, hasLeftEmail }: VisitorChat, texts: Texts, hasEnded: boolean): string {
+function statusText({ problem, status, hasLeftEmail, prefersEmail }: VisitorChat, texts: Texts, hasEnded: boolean): string {
   if (problem) return texts[problem];
   if (hasEnded) return texts.ended;
   if (!status) return hasLeftEmail ? texts.leftEmail : '';
+  if (prefersEmail) return texts.byEmail;
   if (status.agent_busy) return fill(texts.agentBusy, status.agent || texts.agent);
   if (status.state === 'active') return status.agent ? fill(texts.active, status.agent) : texts.connected;
   if (status.after_hours) return texts.queuedAfterHours;
@@ -199,15 +200,16 @@ function createComposer(chat: VisitorChat, settings: ChatWidgetSettings, texts: 
     if (text && !isTooLong) {
       chat.type(input.value = '');
       const typed = { name: name.value, email: email.disabled ? chat.session?.email : email.value, answers: questions.map(({ answer }) => answer.value) };
-      chat.send(chat.hasChat ? { text } : { text, ...typed, by_email: isForm && settings.offers_email });
+      chat.send(chat.hasChat && !isForm ? { text } : { text, ...typed, by_email: isForm && settings.offers_email });
     }
     onSubmit(isTooLong ? fill(texts.tooLong, TEXT_CHARS_MAX) : '');
     input.focus();
   };
 
   const render = (isHidden: boolean, isLeavingMessage: boolean): void => {
-    const { session, hasChat } = chat;
-    if (isLeavingMessage && !isForm) input.value = chat.tab.draft;
+    const { session } = chat;
+    const hasChat = chat.hasChat && !isLeavingMessage;
+    if (isLeavingMessage !== isForm) input.value = chat.tab.draft;
     isForm = isLeavingMessage;
     root.hidden = isHidden;
     emailLabel.hidden = email.disabled = hasChat || !(isForm || settings.ask_email) || !!session?.email;

@@ -25,8 +25,7 @@ export class VisitorChat {
   problem?: 'offline' | 'busy' | 'identity';
   /** True after the after-hours form has been delivered as an e-mail. */
   hasLeftEmail = false;
-  /** True while the visitor writes a message for an answer by e-mail, instead of waiting. */
-  prefersEmail = false;
+  private wantsEmail = false;
   readonly tab: TabState;
 
   private readonly shared: SharedState;
@@ -60,6 +59,11 @@ export class VisitorChat {
 
   get hasChat(): boolean {
     return ![this.tab.dismissed, ''].includes(this.shared.conversation);
+  }
+
+  /** True while the visitor writes a message for an answer by e-mail. Their chat keeps its place meanwhile. */
+  get prefersEmail(): boolean {
+    return this.wantsEmail && this.status?.state === 'queued';
   }
 
   get unread(): number {
@@ -133,11 +137,18 @@ export class VisitorChat {
     this.setOpen(this.tab.isOpen);
   }
 
-  /** Leaves the queue, and puts what the visitor has written into the form for an answer by e-mail. The chat ends in the background. */
-  switchToEmail(): void {
+  /** Shows the form for an answer by e-mail, with what the visitor has written, or returns to the chat. */
+  toggleEmail(): void {
+    this.wantsEmail = !this.prefersEmail;
+    const written = this.messages.filter(({ kind }) => kind === 'visitor').map(({ text }) => text);
+    this.tab.draft = this.wantsEmail ? [...written, this.tab.draft].join('\n').trim() : '';
+    this.publish();
+  }
+
+  /** The e-mail has been stored. If this request is lost, the chat is abandoned a little later. */
+  private leaveChatForEmail(): void {
     request(this.url, 'messages', { token: this.token, body: { id: `by-email-${this.shared.conversation}`, ends_chat: true } }).catch(ignore);
-    this.tab.draft = [...this.messages.filter(({ kind }) => kind === 'visitor').map(({ text }) => text), this.tab.draft].join('\n').trim();
-    this.prefersEmail = true;
+    this.wantsEmail = false;
     this.dismiss();
   }
 
@@ -298,10 +309,10 @@ export class VisitorChat {
         const receipt = await this.retry(() => this.post(sending));
         item.state = 'sent';
         if (receipt.token) this.useToken(receipt);
+        else if (sending.by_email && this.hasChat) this.leaveChatForEmail();
         // Without a chat, no poll will return the message.
         if (!this.hasChat) this.tab.outbox = this.tab.outbox.filter((other) => other !== sending);
         this.hasLeftEmail = !receipt.token;
-        this.prefersEmail = false;
       } catch (error) {
         // The message waits for a new identity, which a reload brings.
         if (hasStatus(error, 401)) break;
@@ -319,7 +330,7 @@ export class VisitorChat {
     const file = this.files.get(id);
     if (file) return request(url, 'upload', { token, body: file, query: { id, name: file.name } });
 
-    item.startsChat ??= !this.hasChat && !ends_chat && !rating;
+    item.startsChat ??= !!by_email || (!this.hasChat && !ends_chat && !rating);
     if (!item.startsChat) return request(url, 'messages', { token, body: { id, text, ends_chat, rating } });
     // If the response is lost and the page reloaded, the retry must come from the same visitor.
     this.shareToken();

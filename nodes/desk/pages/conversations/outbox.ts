@@ -26,7 +26,7 @@ export class Outbox {
 
     const id = newMessageId();
     this.drafts.files.set(id, files).delete(key);
-    this.drafts.edit(conversation, { [isNote ? 'note' : 'reply']: '', outbox: [...draft.outbox, { id, text, isNote, recipients, fileNames: files.map(({ name }) => name) }] });
+    this.drafts.edit(conversation, { ...isNote ? { note: '' } : { reply: '', recipients: undefined }, outbox: [...draft.outbox, { id, text, isNote, recipients, fileNames: files.map(({ name }) => name) }] });
     void this.flush(conversation);
   }
 
@@ -36,10 +36,10 @@ export class Outbox {
   }
 
   /** Returns a refused message to the composer, in front of what has been typed since. */
-  edit(conversation: string, { id, text, isNote }: OutgoingMessage): void {
+  edit(conversation: string, { id, text, isNote, recipients }: OutgoingMessage): void {
     const [field, key, { files }] = [isNote ? 'note' : 'reply', composerKey(conversation, isNote), this.drafts] as const;
     files.set(key, [...files.get(id) ?? [], ...files.get(key) ?? []]);
-    this.drafts.edit(conversation, { isNote, [field]: [text, this.drafts.get(conversation)[field]].filter(Boolean).join('\n') });
+    this.drafts.edit(conversation, { isNote, ...recipients && { recipients }, [field]: [text, this.drafts.get(conversation)[field]].filter(Boolean).join('\n') });
     this.#replace(conversation, id, undefined);
   }
 

@@ -8,5 +8,14 @@ CREATE TABLE blocked_senders (
     PRIMARY KEY (tenant, inbox, address)
 );
 
+-- Who has written in an e-mail thread besides its customer, so that an erasure finds their messages.
+CREATE TABLE conversation_writers (
+    conversation_id TEXT COLLATE "C" NOT NULL,
+    email TEXT COLLATE "C" NOT NULL,
+    tenant TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (conversation_id, email)
+);
+CREATE INDEX conversation_writers_by_email ON conversation_writers (tenant, email);
+
 -- `service` for a message that passes the do-not-call entries for marketing, and otherwise NULL.
 ALTER TABLE sms_messages ADD COLUMN purpose TEXT COLLATE "C";

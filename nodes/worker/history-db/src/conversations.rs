@@ -20,6 +20,7 @@ mod email_threads;
 mod erasure;
 mod journal;
 mod objects;
+mod other_writers;
 mod reading;
 mod removal;
 mod rows;

@@ -54,6 +54,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("team_members", Rebuilt),
     ("webhook_deliveries", Rebuilt),
     ("blocked_senders", Recomputed),
+    ("conversation_writers", Recomputed),
     ("contact_categories", Recomputed),
     ("contact_changes", Recomputed),
     ("conversation_text_index", Recomputed),

@@ -117,6 +117,8 @@ fn backlog_is_searched_picked_closed_and_blocked() -> anyhow::Result<()> {
         ignored["state"] == "closed" && ignored.to_string().contains("is blocked"),
         "{ignored}"
     );
+    let first = json!({ "inbox": "messenger", "to": "spam", "id": "s1", "text": "Hello" });
+    ensure!(status_of(&anna, "/conversations", &first)? == 409, "its answer would be lost");
     ensure!(cordctl(&fixture, &["blocked"])?[0]["address"] == "spam");
     ensure!(cordctl(&other, &["blocked"])? == json!([]));
     cordctl(&fixture, &["unblock", "messenger", "spam"])?;
@@ -131,6 +133,14 @@ fn card_data_is_masked_and_content_is_removed() -> anyhow::Result<()> {
     let id = api.post_message("messenger", "ada", "1", CARD)?;
     let masked = "My card is **** **** **** 1111, CVV ***. Order 302-1234567-1234567";
     ensure!(texts(&api.conversation(&id)?) == [masked]);
+
+    // A bot's reply in the queue leaves the question open.
+    api.reply(&id, "r1", "An agent will be with you")?;
+    ensure!(cordctl(&fixture, &["list"])?[0]["unanswered_since_ms"].as_u64() > Some(0));
+    api.act(&id, "messages/2/delivery", &json!({ "delivery": "failed", "error": CARD }))?;
+    ensure!(api.conversation(&id)?["messages"][1]["delivery_error"] == masked);
+    api.act(&id, "messages/2/remove", &json!({}))?;
+    ensure!(api.conversation(&id)?["messages"][1]["delivery_error"] == "");
 
     // The other inbox has not opted in.
     let file = |name: &str| json!({ "name": name, "data": "emVicmE=" });
@@ -161,7 +171,7 @@ fn card_data_is_masked_and_content_is_removed() -> anyhow::Result<()> {
     ensure!(found()? == Some(0) && !download(1)?);
 
     ensure!(cordctl(&fixture, &["erase", clear, "--yes"])?["complete"] == true);
-    ensure!(api.conversation(clear).is_err() && texts(&api.conversation(&id)?) == [masked]);
+    ensure!(api.conversation(clear).is_err() && texts(&api.conversation(&id)?)[0] == masked);
     let subject = format!("conversation {clear}: remove message 1");
     fixture
         .cluster

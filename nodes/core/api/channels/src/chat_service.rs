@@ -2,6 +2,7 @@
 //!
 //! A visitor reaches only the conversation in their signed token, so no request names one.
 
+mod switch_to_email;
 mod visitor_messages;
 mod visitor_view;
 
@@ -108,7 +109,10 @@ impl chat_server::Chat for ChatService {
         }
         if can_be_mailed && (request.by_email || !status.open) {
             require_room(&Box::pin(self.status(&inbox, mailbox)).await?)?;
-            let (customer, message) = visitor_messages::as_email(customer, message);
+            let (customer, mut message) = visitor_messages::as_email(customer, message);
+            if request.by_email && claims.conversation != 0 {
+                Box::pin(self.take_along_files(&inbox, claims.conversation, &mut message)).await?;
+            }
             let target = Target::New { inbox: mailbox, is_separate: true };
             let stored = Box::pin(self.append(&inbox, target, customer, message)).await?;
             return Ok(Response::new(ChatReceipt { number: stored.number, ..Default::default() }));

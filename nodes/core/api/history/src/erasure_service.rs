@@ -67,7 +67,7 @@ const REMAINING: [&str; 9] = [
 /// What also remains if the person may have conversations.
 const REMAINING_MESSAGES: [&str; 2] = [
     "E-mails in the inboxes' mailboxes, which Cordboard never changes and does not import again.",
-    "Other people's conversations that mention the person.",
+    "Other people's conversations that mention, quote or were copied to the person.",
 ];
 
 /// The implementation of the `Erasure` and `NodeErasure` gRPC services.

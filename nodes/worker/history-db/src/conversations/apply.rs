@@ -13,7 +13,7 @@ use api_types::{
 };
 use serde_json::json;
 
-use super::{blocked_senders, delivery, erasure, removal, rows, states, text_index};
+use super::{blocked_senders, delivery, erasure, other_writers, removal, rows, states, text_index};
 use crate::{
     Error, Transaction, Value,
     columns::{call_id, signed},
@@ -58,6 +58,7 @@ pub(super) async fn apply(
         delivery::apply(tx, tenant, entry.position, change).await?;
     }
     blocked_senders::apply(tx, tenant, entry).await?;
+    Box::pin(other_writers::apply(tx, tenant, entry)).await?;
     for removal in &entry.removals {
         Box::pin(removal::apply(tx, tenant, removal)).await?;
     }

@@ -259,7 +259,7 @@ impl MessageStore {
         let reply = self.message_with_files(tenant, key.conversation, key.number).await?;
         let (Some(conversation), Some(reply)) = (conversation, reply) else { return Ok(None) };
         let mut forwarded = None;
-        if reply.kind() == ConversationMessageKind::Forward {
+        if reply.kind() == ConversationMessageKind::Forward && reply.refers_to != 0 {
             forwarded = self.message_with_files(tenant, key.conversation, reply.refers_to).await?;
             if forwarded.is_none() {
                 return Ok(None);

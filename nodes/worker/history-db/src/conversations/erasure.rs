@@ -57,9 +57,17 @@ impl MessageStore {
             return Ok(result);
         }
 
+        let emails = request.customer.as_ref().map_or(&[][..], |it| &it.emails);
+        let removals = Box::pin(self.removals_of_writers(tenant, emails)).await?;
+        for removals in removals.chunks(CONVERSATIONS_PER_STEP) {
+            let entry = MessageJournalEntry { removals: removals.to_vec(), ..Default::default() };
+            Box::pin(self.commit_erasure(tenant, &entry)).await?;
+        }
+
         // The first conversations lead to the others, so they go last, and a repetition finds the rest.
         for ids in result.conversations.rchunks(CONVERSATIONS_PER_STEP) {
-            Box::pin(self.commit_erasure(tenant, ids)).await?;
+            let entry = MessageJournalEntry { erased: ids.to_vec(), ..Default::default() };
+            Box::pin(self.commit_erasure(tenant, &entry)).await?;
         }
         if let Err(error) = Box::pin(self.delete_erased_copies(tenant)).await {
             result.store_error = error.to_string();
@@ -138,11 +146,14 @@ impl MessageStore {
         Ok(contacts.into_iter().map(erased).collect())
     }
 
-    async fn commit_erasure(&self, tenant: TenantName<&str>, ids: &[u64]) -> Result<(), Error> {
+    async fn commit_erasure(
+        &self,
+        tenant: TenantName<&str>,
+        entry: &MessageJournalEntry,
+    ) -> Result<(), Error> {
         for _ in 0..ATTEMPTS_MAX {
             let journal = self.begin(tenant, Lock::Tenant).await?;
-            let entry = MessageJournalEntry { erased: ids.to_vec(), ..Default::default() };
-            if self.commit(journal, entry).await? {
+            if self.commit(journal, entry.clone()).await? {
                 return Ok(());
             }
         }
@@ -215,6 +226,9 @@ pub(super) async fn delete_conversations(
     let objects: Vec<u64> = lists.iter().flat_map(|list| list.split(' ')).map(parse_id).collect();
     cleanup::queue_attachments(tx, tenant, &objects, 0).await?;
 
+    if tx.has_conversation_turns() {
+        tx.execute(&format!("DELETE FROM conversation_writers WHERE {condition}"), &[]).await?;
+    }
     for table in [
         "email_outbox",
         "conversation_text_index",

@@ -13,7 +13,7 @@ use api_types::{
 use prost::Message as _;
 
 use super::{
-    cleanup,
+    cleanup, other_writers,
     rows::{ConversationRow, MESSAGE_RANGE, MessageRow, public_message, range_params},
     text_index,
 };
@@ -25,6 +25,7 @@ use crate::{
     webhook_outbox,
 };
 
+pub(super) const REMOVED_UNSENT: &str = "it was removed before it was sent";
 const MESSAGE: &str = "tenant || '' = $1 AND conversation_id = $2 AND number = $3";
 
 /// Applies a removal. The transaction must hold the tenant's lock.
@@ -58,6 +59,12 @@ pub(super) async fn apply(
     reindex(tx, tenant, &header).await?;
     erased_calls::request_vacuum(tx, tenant).await?;
     if attachment.is_none() {
+        // A provider's error can quote the text.
+        let sql = format!(
+            "UPDATE stored_conversation_messages SET delivery_error = NULL
+            WHERE {MESSAGE} AND delivery_error <> '{REMOVED_UNSENT}'"
+        );
+        tx.execute(&sql, &params[..3]).await?;
         webhook_outbox::erase_message(tx, tenant, &call_id(id), number).await?;
     }
     Ok(())
@@ -75,7 +82,7 @@ pub(super) fn follow(journalled: &mut JournalMessage, current: &ConversationMess
     journalled.encoded_len() != before
 }
 
-/// Removes one attachment, or else everything but who wrote when. Returns the objects to delete.
+/// Removes one attachment, or else everything but its time, its agent and its recipients. Returns the objects to delete.
 fn remove(stored: &mut JournalMessage, attachment: Option<u32>) -> Vec<u64> {
     let message = stored.message.get_or_insert_default();
     let mut objects = Vec::new();
@@ -89,6 +96,7 @@ fn remove(stored: &mut JournalMessage, attachment: Option<u32>) -> Vec<u64> {
         (message.text, message.attachments, message.notices) = Default::default();
         if let Some(email) = &mut message.email {
             (email.subject, email.html, email.quoted_text) = Default::default();
+            (email.from, email.reply_to) = Default::default();
         }
         objects = std::mem::take(&mut stored.objects);
     }
@@ -129,7 +137,9 @@ async fn reindex(
 
     let params = range_params(tenant, conversation.id, 1, u32::MAX);
     let messages: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
-    let index = |row| text_index::index_row(tenant, conversation, &public_message(row));
-    let rows = messages.into_iter().filter_map(index).collect();
+    let messages = Vec::from_iter(messages.into_iter().map(public_message));
+    other_writers::forget_removed(tx, conversation.id, &messages).await?;
+    let index = |message| text_index::index_row(tenant, conversation, message);
+    let rows = messages.iter().filter_map(index).collect();
     text_index::insert(tx, rows).await
 }

@@ -176,7 +176,7 @@ fn to_reply(settings: &EmailSettings, claimed: ClaimedReply) -> Reply {
     let is_automatic = reply.kind() == Kind::AutoReply;
     let signature = signature(settings, &reply);
     let topic = match reply.kind() {
-        Kind::Forward => Topic::Forward,
+        Kind::Forward if forwarded.is_some() => Topic::Forward,
         _ if reply.number == 1 => Topic::New,
         _ => Topic::Answer,
     };
@@ -184,24 +184,21 @@ fn to_reply(settings: &EmailSettings, claimed: ClaimedReply) -> Reply {
     // What a third party has written must not reach the customer in a quotation.
     let mut received = earlier.into_iter().filter(|message| message.kind() == Kind::Customer);
     let from = received.clone().rev().find_map(|message| written_to(settings, &message));
-    let is_from_recipient = |message: &ConversationMessage| {
-        let email = message.email.as_ref();
-        email.is_some_and(|email| to.contains(&email.from) || to.contains(&email.reply_to))
+    let may_quote = |message: &ConversationMessage| {
+        let Some(email) = &message.email else { return false };
+        let writers = [&email.from, &email.reply_to];
+        let has_seen = |it| writers.contains(&it) || email.to.contains(it) || email.cc.contains(it);
+        let mut recipients = to.iter().chain(&cc);
+        recipients.clone().any(|it| writers.contains(&it))
+            && (writers.contains(&&customer.address) || recipients.all(has_seen))
     };
-    let quoted = forwarded.or_else(|| received.rfind(is_from_recipient)).unwrap_or_default();
+    let quoted = forwarded.or_else(|| received.rfind(may_quote)).unwrap_or_default();
     let mut email = quoted.email.unwrap_or_default();
     email.references.push(email.message_id);
 
     let mut text = quoted.text;
     if topic == Topic::Forward {
-        text = format!(
-            "{text}
-
-{}",
-            email.quoted_text
-        )
-        .trim()
-        .to_owned();
+        text = format!("{text}\n\n{}", email.quoted_text).trim().to_owned();
         reply.attachments.extend(quoted.attachments);
     }
     let author = [email.reply_to, email.from].into_iter().find(|it| !it.is_empty());

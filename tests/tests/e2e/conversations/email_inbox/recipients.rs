@@ -135,3 +135,40 @@ fn unusual_emails_are_explained_and_replies_share_a_login() -> anyhow::Result<()
     ensure!(counts[0] > 0 && counts[2] == counts[0], "{counts:?}");
     Ok(())
 }
+
+#[test]
+fn mail_reaches_only_those_for_whom_it_was_written() -> anyhow::Result<()> {
+    let (fixture, servers) = lease("", |_| Ok(()))?;
+    let (api, anna) = (&fixture.api, fixture.log_in("anna$")?);
+    servers.send(KIM, "Subject: Parcel\n\nI live in Elm Street.")?;
+    let id = wait_for_subject(api, "Parcel")?;
+    anna.accept(&id)?;
+
+    anna.act(&id, "messages", &json!({ "id": "r1", "text": "Where is it?", "to": [ROBOT] }))?;
+    let asked = servers.wait_for_email(ROBOT, 1)?;
+    let open = fixture.cluster.query(&["conversation", "list"])?;
+    ensure!(open[0]["unanswered_since_ms"].as_u64() > Some(0), "Kim has no answer: {open}");
+    let reference = asked["message-id"].as_str().unwrap_or_default();
+    servers
+        .send(ROBOT, &format!("Subject: Re: Parcel\nIn-Reply-To: {reference}\n\nWe lost it."))?;
+    api.wait_until(&id, "the warehouse answers", |it| texts(it).contains(&"We lost it."))?;
+
+    anna.act(&id, "messages", &json!({ "id": "r2", "text": "Sorry", "to": [ROBOT], "cc": [KIM] }))?;
+    let text = servers.wait_for_email(KIM, 1)?["text"].to_string();
+    ensure!(text.contains("Elm Street") && !text.contains("lost"), "{text}");
+
+    servers.call(&json!(["set_policy", "defer"]))?;
+    anna.reply(&id, "r3", "For Kim")?;
+    anna.act(&id, "customer", &json!({ "customer_email": SAM }))?;
+    servers.call(&json!(["set_policy", "accept"]))?;
+    servers.wait_for_email(KIM, 2)?;
+    ensure!(servers.received(SAM)?.is_empty());
+
+    // Neither of them is the customer now.
+    for (address, words) in [(KIM, "Elm Street"), (ROBOT, "We lost it")] {
+        fixture.cluster.query(&["forget", "--email", address, "--yes"])?;
+        let shown = api.conversation(&id)?.to_string();
+        ensure!(!shown.contains(words) && shown.contains("For Kim"), "{shown}");
+    }
+    Ok(())
+}

@@ -1,5 +1,6 @@
 //! Turns a client's action on a conversation into a command for the shard.
 
+use api_types::card_data;
 use node_api::{
     access_control::TenantAccessLevel, cluster_querier::LEADER_TIMEOUT,
     grpc_errors::rejection_status,
@@ -24,7 +25,7 @@ impl ConversationsService {
     pub(super) async fn act(
         &self,
         client: &Client,
-        request: ActOnConversationRequest,
+        mut request: ActOnConversationRequest,
     ) -> Result<Conversation, Status> {
         let id = request.conversation_id;
         let requested = request.action();
@@ -52,6 +53,9 @@ impl ConversationsService {
             live.last_message = Box::pin(self.block_sender(client, &live)).await?;
         }
 
+        if client.tenant.inbox(&live.inbox).is_some_and(|inbox| inbox.mask_card_data) {
+            card_data::mask_text(&mut request.note);
+        }
         let follow_up_ms = Box::pin(self.follow_up_time(client, &request)).await?;
         let control = ControlConversation {
             conversation: id,

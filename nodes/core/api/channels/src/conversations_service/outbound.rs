@@ -2,6 +2,7 @@
 //! reports of API inboxes.
 
 use api_types::{
+    card_data,
     sms::{normalise_number, recipient_problem},
     worker_tasks::conversations,
 };
@@ -92,18 +93,22 @@ impl ConversationsService {
         let number = request.number;
         let name = self.header(client, conversation_id).await?.inbox;
         let inbox = client.tenant.inbox(&name);
-        client
-            .require_inbox(inbox.ok_or_else(|| not_found_status("inbox", &name, "get inboxes"))?)?;
+        let inbox = inbox.ok_or_else(|| not_found_status("inbox", &name, "get inboxes"))?;
+        client.require_inbox(inbox)?;
         if matches!(request.delivery(), State::Unspecified | State::Queued | State::Sending) {
             let problem = "delivery: report sent, delivered, read, failed or unknown";
             return Err(Status::invalid_argument(problem));
         }
 
+        let mut error: String = request.error.chars().take(ERROR_CHARS_MAX).collect();
+        if inbox.mask_card_data {
+            card_data::mask_text(&mut error);
+        }
         let change = conversations::ReportDelivery(DeliveryChange {
             conversation: conversation_id,
             number,
             state: request.delivery,
-            error: request.error.chars().take(ERROR_CHARS_MAX).collect(),
+            error,
             ..DeliveryChange::default()
         });
         repeatable(self.hubs.run_task(&client.tenant, None, change)).await?;

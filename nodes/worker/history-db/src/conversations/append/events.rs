@@ -14,6 +14,7 @@ use crate::{
     Error,
     conversations::{
         journal::JournalTransaction,
+        removal::REMOVED_UNSENT,
         rows::{MESSAGE_RANGE, MessageRow, public_message, range_params},
     },
 };
@@ -119,7 +120,7 @@ impl Planner<'_> {
                 conversation,
                 number,
                 state: State::Failed.into(),
-                error: "it was removed before it was sent".to_owned(),
+                error: REMOVED_UNSENT.to_owned(),
                 ..DeliveryChange::default()
             }),
             _ => {}

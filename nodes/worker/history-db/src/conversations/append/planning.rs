@@ -41,6 +41,8 @@ pub(super) const ALL_MESSAGES_MAX: u32 = 2 * CONVERSATION_MESSAGES_MAX;
 /// Limits the acknowledgements that forged senders can cause.
 const ACKNOWLEDGEMENTS_PER_HOUR_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
+const BLOCKED_RECIPIENT: &str =
+    "that address is blocked in this inbox, so its answer would reach nobody; unblock it first";
 const BLOCKED: &str = "The sender is blocked, so this message was not routed.";
 
 sql_row! {
@@ -122,8 +124,11 @@ impl<'a> Planner<'a> {
             self.fingerprints.insert(row.hash, (row.conversation, row.number));
         }
 
-        let is_customers =
-            |new: &&NewMessage| new.message.as_ref().is_some_and(|it| it.kind() == Kind::Customer);
+        let is_customers = |new: &&NewMessage| {
+            new.message
+                .as_ref()
+                .is_some_and(|it| it.kind() == Kind::Customer || is_first_reply(new, it))
+        };
         let customers =
             uploads.iter().map(|upload| &upload.new).filter(is_customers).map(sender).collect();
         self.blocked.extend(blocked_among(self.tx, self.tenant, customers).await?);
@@ -184,7 +189,11 @@ impl<'a> Planner<'a> {
             return Ok(refused("the history database is still being upgraded; try again later"));
         }
         let (inbox, address) = sender(new);
-        if message.kind() == Kind::Customer && self.blocked.contains(&sender(new)) {
+        let is_blocked = self.blocked.contains(&sender(new));
+        if is_blocked && is_first_reply(new, &message) {
+            return Ok(refused(BLOCKED_RECIPIENT));
+        }
+        if is_blocked && message.kind() == Kind::Customer {
             message.set_kind(Kind::Automatic);
             message.notices.push(BLOCKED.to_owned());
         }
@@ -359,10 +368,12 @@ impl<'a> Planner<'a> {
         mut message: ConversationMessage,
         objects: Vec<AttachmentObject>,
     ) -> u32 {
-        let Some(PlannedConversation { header, values, .. }) = self.conversations.get_mut(&id)
-        else {
-            return 0;
-        };
+        let Some(planned) = self.conversations.get_mut(&id) else { return 0 };
+        if self.tx.has_conversation_turns() {
+            planned.address_email(&mut message);
+        }
+
+        let PlannedConversation { header, values, .. } = planned;
         header.last_message += 1;
         // The times of messages keep their order despite clock skew, but not after a repair of the time.
         if !(self.now_ms..self.now_ms + CLOCK_SKEW_MS_MAX).contains(&header.updated_ms) {
@@ -459,6 +470,21 @@ impl PlannedConversation {
         (self.header.inbox.clone(), address.unwrap_or_default())
     }
 
+    /// Fixes the recipient of an outbound e-mail, because the customer can change before it is sent. One
+    /// that only third parties get is a forward, which does not answer the customer.
+    fn address_email(&self, message: &mut ConversationMessage) {
+        if self.values.inbox_type() != InboxType::Email || !is_outbound(message.kind()) {
+            return;
+        }
+        let (_, customer) = self.sender();
+        let email = message.email.get_or_insert_default();
+        if email.to.is_empty() {
+            email.to.push(customer);
+        } else if !email.to.contains(&customer) && !email.cc.contains(&customer) {
+            message.set_kind(Kind::Forward);
+        }
+    }
+
     /// Returns true if the message comes from this conversation's customer, in the same inbox.
     pub(super) fn is_from(&self, new: &NewMessage) -> bool {
         self.sender() == sender(new)
@@ -486,7 +512,12 @@ pub(super) fn references(new: &NewMessage) -> &[String] {
 fn needs_turns(new: &NewMessage, message: &ConversationMessage) -> bool {
     message.event() != ConversationNoteEvent::Unspecified
         || message.kind() == Kind::Forward
-        || message.kind() == Kind::Reply && new.conversation == 0
+        || is_first_reply(new, message)
+}
+
+/// Returns true for a message with which the centre starts a conversation.
+fn is_first_reply(new: &NewMessage, message: &ConversationMessage) -> bool {
+    message.kind() == Kind::Reply && new.conversation == 0
 }
 
 /// Returns when a message arrived, which is before `now_ms` if it has waited for the database.

@@ -1,0 +1,110 @@
+//! Finds the e-mails that a person has written in other people's conversations, so that an erasure can
+//! remove them. Such a person was copied, got a forward, or was the customer before a correction.
+
+use api_types::{
+    TenantName,
+    v1::{
+        Conversation, ConversationMessage, ConversationNoteEvent, MessageJournalEntry,
+        MessageRemoval,
+    },
+};
+
+use super::{
+    MessageStore,
+    rows::{MESSAGE_RANGE, MessageRow, public_message, range_params},
+    validation::{email_key, is_inbound},
+};
+use crate::{
+    Error, Transaction,
+    columns::{call_id, parse_id},
+};
+
+/// Lists the other writers of an entry whose messages have been stored.
+pub(super) async fn apply(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    entry: &MessageJournalEntry,
+) -> Result<(), Error> {
+    let mut rows = Vec::new();
+    for stored in &entry.messages {
+        let Some(message) = &stored.message else { continue };
+        let mut writers = Vec::from_iter(writer(message));
+        if message.event() == ConversationNoteEvent::CustomerChanged {
+            let params = range_params(tenant, stored.conversation, 1, message.number);
+            let earlier: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
+            writers.extend(earlier.into_iter().filter_map(|row| writer(&public_message(row))));
+        }
+
+        let is_customer = |email: &String| {
+            let mut headers = entry.conversations.iter().filter_map(|it| it.conversation.as_ref());
+            let header: Option<&Conversation> = headers.find(|it| it.id == stored.conversation);
+            header.and_then(|it| it.customer.as_ref()).is_some_and(|it| it.email == *email)
+        };
+        for email in writers.into_iter().filter(|email| !is_customer(email)) {
+            let id = call_id(stored.conversation).into();
+            rows.push(vec![
+                ("conversation_id", id),
+                ("email", email.into()),
+                ("tenant", tenant.into()),
+            ]);
+        }
+    }
+    if rows.is_empty() || !tx.has_conversation_turns() {
+        return Ok(());
+    }
+    tx.insert("conversation_writers", rows, "ON CONFLICT DO NOTHING").await
+}
+
+impl MessageStore {
+    /// Returns the removals of what these addresses have written in other people's conversations.
+    pub(super) async fn removals_of_writers(
+        &self,
+        tenant: TenantName<&str>,
+        emails: &[String],
+    ) -> Result<Vec<MessageRemoval>, Error> {
+        let mut tx = self.db.begin().await?;
+        let mut removals = Vec::new();
+        let emails = if tx.has_conversation_turns() { emails } else { &[] };
+        for email in emails.iter().map(|email| email_key(email)) {
+            let sql =
+                "SELECT conversation_id FROM conversation_writers WHERE tenant = $1 AND email = $2";
+            let ids: Vec<String> =
+                tx.fetch_all(sql, &[tenant.into(), email.as_str().into()]).await?;
+            for conversation in ids.iter().map(|id| parse_id(id)) {
+                let params = range_params(tenant, conversation, 1, u32::MAX);
+                let rows: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
+                let messages = rows.into_iter().map(public_message);
+                let own = messages.filter(|it| writer(it).as_ref() == Some(&email));
+                removals.extend(own.map(|it| MessageRemoval {
+                    conversation,
+                    number: it.number,
+                    attachment: None,
+                }));
+            }
+        }
+        tx.commit().await.map(|()| removals)
+    }
+}
+
+/// Deletes the rows of an address whose e-mails have been removed.
+pub(super) async fn forget_removed(
+    tx: &mut Transaction,
+    conversation: u64,
+    remaining: &[ConversationMessage],
+) -> Result<(), Error> {
+    let sql = "SELECT email FROM conversation_writers WHERE conversation_id = $1";
+    let listed: Vec<String> = tx.fetch_all(sql, &[call_id(conversation).into()]).await?;
+    for email in listed {
+        if remaining.iter().all(|message| writer(message).as_ref() != Some(&email)) {
+            let sql = "DELETE FROM conversation_writers WHERE conversation_id = $1 AND email = $2";
+            tx.execute(sql, &[call_id(conversation).into(), email.into()]).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns who has written an inbound e-mail. A contact form names that person in `Reply-To`.
+fn writer(message: &ConversationMessage) -> Option<String> {
+    let email = message.email.as_ref().filter(|_| is_inbound(message.kind()))?;
+    [&email.reply_to, &email.from].into_iter().find(|it| !it.is_empty()).map(|it| email_key(it))
+}
