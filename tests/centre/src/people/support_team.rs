@@ -82,7 +82,7 @@ impl<'a> Ticket<'a> {
     /// An action whose response was lost is refused when it is repeated, so only the state counts.
     fn act(&self, action: &str, body: &Value, state: &str) -> anyhow::Result<()> {
         persist(&format!("{action} makes the conversation {state}"), || {
-            let response = self.api.act(&self.id, action, body);
+            let response = self.api.act(&self.id, action, body).map_err(|it| it.to_string());
             let shown = self.api.conversation(&self.id)?;
             ensure!(shown["state"] == state, "{response:?} leaves {shown}");
             Ok(())
@@ -145,7 +145,7 @@ fn write_first(stage: &Stage<'_>, customer: &str) -> anyhow::Result<()> {
         "text": format!("Form for {customer}"),
     });
     for (channel, mut first) in [(Channel::Sms, sms), (Channel::Email, email)] {
-        first["id"] = json!(customer);
+        first["id"] = first["text"].clone();
         let receipt =
             persist("the message is stored", || stage.api.post("/conversations", &first))?;
         let text = first["text"].as_str().unwrap_or_default().to_owned();
@@ -197,6 +197,7 @@ fn leave(stage: &Stage<'_>, customer: &str) -> anyhow::Result<()> {
 
     let ticket = Ticket::post(stage, customer, "1", "Hello")?;
     persist("the agent's page reports", || {
+        stage.api.post(&format!("/agents/{VANISHING_AGENT}/login"), &json!({}))?;
         let login = json!({ "name": VANISHING_AGENT, "password": LOGIN_PASSWORD }).to_string();
         let desk = stage.api.desk;
         let (head, body) = http_client::post(desk, "/api/Desk/LogIn", "", &login)?;

@@ -37,6 +37,8 @@ fn agent_writes_first_and_gets_the_conversation_back_until_it_is_settled() -> an
     ensure!(status_of(&boris, "/conversations", &first)? == 403);
     let receipt = anna.post("/conversations", &first)?;
     ensure!(anna.post("/conversations", &first)? == receipt, "a repetition changes nothing");
+    let other = json!({ "inbox": "messenger", "to": "bob", "id": "s1", "text": "Here is yours" });
+    ensure!(anna.post("/conversations", &other)? != receipt, "Bob's message is no repetition");
     let id = receipt["conversation_id"].as_str().context("the receipt has no ID")?;
     ensure!(api.wait_for_state(id, "active")?["agent"] == fixture.cluster.expand("anna$"));
 

@@ -272,6 +272,11 @@ impl<'a> Planner<'a> {
         if is_inbound(message.kind()) && !address.is_empty() {
             return self.fingerprint(["sender", &inbox, &address, &message.id]);
         }
+        // A client may give the first messages to different customers the same ID.
+        if is_first_reply(new, message) {
+            let recipient = format!("{inbox} {address}");
+            return self.fingerprint(["first", &recipient, &message.author, &message.id]);
+        }
         self.fingerprint(["author", &call_id(new.conversation), &message.author, &message.id])
     }
 
