@@ -123,7 +123,7 @@ async function clearsBacklog(petra) {
   await petra.goto(`${home}/#supervisor/conversations/${ids[0]}`);
   await choose(petra, 'Actions for message 1', 'Remove the message');
   await button(dialog(petra), 'Remove').click();
-  await waitForText(transcript(petra), 'Removed by a supervisor');
+  await waitForText(transcript(petra), 'Removed');
   assert.equal(await petra.getByText('From Ada').count(), 0);
   await button(petra, 'Erase the conversation').click();
   await button(dialog(petra), 'Erase the conversation').click();

@@ -158,7 +158,9 @@ fn card_groups(text: &[Shown], groups: &[Range<usize>]) -> Option<usize> {
     let words = || words_before(text, first.start);
     let names_card = || {
         let around = words() + &words_after(text, first.end);
+        // A message that has nothing but the number answers a question.
         CARD_CUES.iter().any(|cue| around.contains(cue))
+            || first.len() == 4 && !around.contains(char::is_alphabetic)
     };
     let is_gap = |pair: &[Range<usize>]| {
         let gap = &text[pair[0].end..pair[1].start];
@@ -306,6 +308,7 @@ mod tests {
             ("4242 42424242 4242", "**** ******** 4242"),
             ("4242 4242 4242 424 2", "**** **** **** 424 2"),
             ("Card: 4242, 4242, 4242, 4242", "Card: ****, ****, ****, 4242"),
+            ("4242, 4242, 4242, 4242", "****, ****, ****, 4242"),
             ("CVV/CVC (3 digits): 123", "CVV/CVC (3 digits): ***"),
             ("Amex CID 1234", "Amex CID ****"),
             ("123 is the CVV", "*** is the CVV"),

@@ -50,6 +50,9 @@ def _doubt(day: Day, customer: str) -> str:
     silent = [leg for leg in offers if leg.connected and not any(sound.speaker for sound in leg.heard)]
     if any(leg.time.overlaps(failover) for leg in silent for failover in day.failovers):
         return "an answer that nobody heard in a failover"
+    keys = [Range.between(it["at_ms"]) for it in day.events(customer, "pressed")]
+    if any(key.overlaps(outage) for key in keys for outage in day.outages):
+        return "a key that was pressed in an outage"
     return ""
 
 

@@ -24,6 +24,8 @@ def count_messages(day: Day, customer: str) -> Contact:
     # Nobody sees when the centre fetches an e-mail, or stores a message that it has not acknowledged.
     delivered = day.events(customer, "delivered")
     earliest = delivered[0]["since_ms"] if delivered else sent[0]["at_ms"]
+    if channel == "email":
+        earliest -= earliest % 1_000  # IMAP gives the time of arrival in whole seconds.
     latest = delivered[0]["at_ms"] if delivered and channel != "email" else accepted.high
     entered = Range(earliest, min(latest, accepted.high))
 

@@ -98,7 +98,7 @@ export const t = defineMessages({
   messageActions: [(number: number) => `Actions for message ${number}`, (number: number) => `Aktionen für Nachricht ${number}`, (number: number) => `Действия с сообщением ${number}`],
   removeMessage: ['Remove the message', 'Nachricht entfernen', 'Удалить сообщение'],
   removeText: ['This cannot be undone. A note records that you did it.', 'Das lässt sich nicht rückgängig machen. Eine Notiz hält fest, dass Sie es getan haben.', 'Это действие необратимо. В заметке будет указано, кто его выполнил.'],
-  removed: ['Removed by a supervisor', 'Von einem Supervisor entfernt', 'Удалено супервизором'],
+  removed: ['Removed', 'Entfernt', 'Удалено'],
   erase: ['Erase the conversation', 'Konversation löschen', 'Стереть диалог'],
   eraseText: ['All of its messages, attachments and notes are erased for good. The customer’s other conversations stay.', 'Alle Nachrichten, Anhänge und Notizen werden endgültig gelöscht. Die anderen Konversationen des Kunden bleiben erhalten.', 'Все сообщения, вложения и заметки будут стёрты навсегда. Другие диалоги клиента сохранятся.'],
   eraseIncomplete: ['A store could not be reached, so parts may remain. Ask an administrator to repeat the erasure.', 'Ein Speicher war nicht erreichbar, daher können Teile erhalten sein. Bitten Sie einen Administrator, die Löschung zu wiederholen.', 'Одно из хранилищ недоступно, поэтому часть данных могла остаться. Попросите администратора повторить удаление.'],

@@ -35,7 +35,7 @@ use api_types::{
 };
 
 pub(crate) use self::{
-    cleanup::{erase_calls, erase_message, events_of_call, expire},
+    cleanup::{erase_calls, erase_customer, erase_message, events_of_call, expire},
     message_id::short_hash,
 };
 use self::{event_payloads::Event, webhook_row::WebhookRow};

@@ -13,7 +13,7 @@ use tests::{
     http_client,
 };
 
-use super::Stage;
+use super::{Stage, support_team::FIRST_WORDS};
 use crate::{
     installation::SMS_CALLBACK_KEY,
     ledger::{Channel, Event},
@@ -91,7 +91,8 @@ pub(crate) fn read_replies(stage: &Stage<'_>) -> anyhow::Result<()> {
             (Channel::Email, stage.services.mail.received(EMAIL_SENDER)?),
         ];
         for ((channel, messages), count) in inboxes.into_iter().zip(&mut counts) {
-            for message in messages.iter().skip(*count) {
+            let is_answer = |it: &&Value| !first_line(it).starts_with(FIRST_WORDS);
+            for message in messages.iter().skip(*count).filter(is_answer) {
                 let text = first_line(message);
                 // All customers share one mailbox, where the text tells whom an e-mail is for.
                 let customer = match message["to"].as_str() {

@@ -11,11 +11,13 @@ use super::{
     LOGIN_PASSWORD, Stage,
     messages::{EMAIL_SENDER, chat_request, persist},
 };
-use crate::ledger::{Channel, Event};
+use crate::ledger::Event;
 
 /// The agent who works through the API, and the one whose browser goes away.
 const AGENT: &str = "ugo";
 pub(crate) const VANISHING_AGENT: &str = "vera";
+/// The beginning of each message that the team writes first. Its case checks it, and not the ledger.
+pub(super) const FIRST_WORDS: &str = "Notice for";
 const COPIED: &str = "sam@example.net";
 const PAUSE: Duration = Duration::from_secs(15);
 
@@ -32,7 +34,8 @@ pub(crate) const CASES: [&[Case]; 3] = [
 /// Repeats one list of cases until the day is over.
 pub(crate) fn work_cases(stage: &Stage<'_>, list: usize) {
     for (index, (name, play)) in CASES[list].iter().cycle().enumerate() {
-        let customer = format!("+4915120{list}{index:05}");
+        // The SMSC refuses or holds back messages to some other endings.
+        let customer = format!("+491512{list}{index:05}1");
         let problem = play(stage, &customer).err().map(|it| format!("{it:#}")).unwrap_or_default();
         stage.ledger.write(AGENT, Event::Case { name: (*name).to_owned(), problem });
         if index + 1 >= CASES[list].len() && stage.is_over() {
@@ -139,27 +142,28 @@ fn write_first(stage: &Stage<'_>, customer: &str) -> anyhow::Result<()> {
     let entry = json!({ "entries": [{ "number": customer, "marketing_only": true }] });
     persist("the customer is listed", || stage.api.post("/do-not-call", &entry))?;
 
-    let sms = json!({ "inbox": "texts", "to": customer, "text": format!("Notice for {customer}") });
+    let sms =
+        json!({ "inbox": "texts", "to": customer, "text": format!("{FIRST_WORDS} {customer}") });
     let email = json!({
         "inbox": "support", "to": EMAIL_SENDER, "cc": [COPIED], "subject": customer,
-        "text": format!("Form for {customer}"),
+        "text": format!("{FIRST_WORDS} {customer}"),
     });
-    for (channel, mut first) in [(Channel::Sms, sms), (Channel::Email, email)] {
-        first["id"] = first["text"].clone();
+    for mut first in [sms, email] {
+        first["id"] = json!(customer);
         let receipt =
             persist("the message is stored", || stage.api.post("/conversations", &first))?;
-        let text = first["text"].as_str().unwrap_or_default().to_owned();
-        stage.ledger.write(AGENT, Event::Sent { channel, text });
-
         let id = receipt["conversation_id"].as_str().context("the receipt has no ID")?.to_owned();
         let ticket = Ticket { api: &stage.api, id };
         ticket.wait_for("the message has left", |it| it["messages"][0]["delivery"] != "queued")?;
         ticket.act("close", &json!({}), "closed")?;
     }
 
-    persist("the colleague has one copy", || {
-        let received = stage.services.mail.received(COPIED)?;
-        ensure!(received.iter().filter(|it| it["subject"] == customer).count() == 1, "{customer}");
+    persist("each message has arrived once", || {
+        for user in [EMAIL_SENDER, COPIED] {
+            let received = stage.services.mail.received(user)?;
+            ensure!(received.iter().filter(|it| it["subject"] == customer).count() == 1, "{user}");
+        }
+        ensure!(stage.services.sms.submits(customer)?.len() == 1, "{customer}");
         Ok(())
     })
 }

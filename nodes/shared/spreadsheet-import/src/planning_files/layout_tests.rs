@@ -175,6 +175,7 @@ fn values_of_an_unknown_column_can_stop_an_import() {
         "Day off=TRUE",
         "Foo=Off-duty",
         "Foo=No show",
+        "Foo=no-show",
         "Foo=UTC+8",
         "Foo=Eastern Standard Time",
         "Location=asia/manila",

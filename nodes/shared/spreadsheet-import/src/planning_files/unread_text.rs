@@ -130,7 +130,7 @@ fn is_decisive_value(text: &str, values: &[&str]) -> bool {
     match text.split_whitespace().take(5).count() {
         0..=2 => {
             text.split([' ', '-']).any(is_value)
-                || is_value(&text.replace(' ', ""))
+                || is_value(&text.replace([' ', '-'], ""))
                 || text.trim().split_once('/').is_some_and(is_area)
                 || suggests_zone(text)
         }

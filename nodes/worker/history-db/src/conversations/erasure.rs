@@ -18,6 +18,7 @@ use super::{
     MessageStore, cleanup,
     customers::{CustomerKey, id_of},
     journal::{ATTEMPTS_MAX, Freshness, Lock, keeps_rewinding},
+    other_writers::removal_note,
     rows::ConversationRow,
 };
 use crate::{
@@ -47,7 +48,13 @@ impl MessageStore {
             self.ensure_current(tenant, 0, Freshness::Current).await?;
         }
         let (ids, keys) = Box::pin(self.find_person(tenant, request)).await?;
+        let emails = request.customer.as_ref().map_or(&[][..], |it| &it.emails);
+        let mut removals = Box::pin(self.removals_of_writers(tenant, emails)).await?;
+        let own = BTreeSet::from_iter(ids.iter().copied());
+        removals.retain(|it| !own.contains(&it.conversation));
+        let others = BTreeSet::from_iter(removals.iter().map(|it| it.conversation));
         let mut result = ErasedConversations {
+            other_conversations: others.len().try_into().unwrap_or(u32::MAX),
             contacts: self.contacts_of(&ids).await?,
             conversations: ids,
             customer: Some(addresses_of(keys)),
@@ -57,10 +64,10 @@ impl MessageStore {
             return Ok(result);
         }
 
-        let emails = request.customer.as_ref().map_or(&[][..], |it| &it.emails);
-        let removals = Box::pin(self.removals_of_writers(tenant, emails)).await?;
-        for removals in removals.chunks(CONVERSATIONS_PER_STEP) {
-            let entry = MessageJournalEntry { removals: removals.to_vec(), ..Default::default() };
+        // A note tells the open pages about each removal. A full conversation takes no note.
+        let notes = self.append(tenant, &[], removals.iter().map(removal_note).collect()).await?;
+        for (removal, _) in removals.iter().zip(notes).filter(|(_, it)| !it.refusal.is_empty()) {
+            let entry = MessageJournalEntry { removals: vec![*removal], ..Default::default() };
             Box::pin(self.commit_erasure(tenant, &entry)).await?;
         }
 

@@ -4,8 +4,8 @@
 use api_types::{
     TenantName,
     v1::{
-        Conversation, ConversationMessage, ConversationNoteEvent, MessageJournalEntry,
-        MessageRemoval,
+        Conversation, ConversationMessage, ConversationMessageKind, ConversationNoteEvent,
+        MessageJournalEntry, MessageRemoval, NewMessage,
     },
 };
 
@@ -17,6 +17,7 @@ use super::{
 use crate::{
     Error, Transaction,
     columns::{call_id, parse_id},
+    webhook_outbox,
 };
 
 /// Lists the other writers of an entry whose messages have been stored.
@@ -86,9 +87,25 @@ impl MessageStore {
     }
 }
 
-/// Deletes the rows of an address whose e-mails have been removed.
+/// Returns the note that removes a message for an erasure.
+pub(super) fn removal_note(
+    &MessageRemoval { conversation, number, .. }: &MessageRemoval,
+) -> NewMessage {
+    let note = ConversationMessage {
+        id: format!("erased-{number}"),
+        kind: ConversationMessageKind::Note.into(),
+        event: ConversationNoteEvent::ContentRemoved.into(),
+        refers_to: number,
+        text: format!("Removed message {number}, because its writer's data was erased."),
+        ..ConversationMessage::default()
+    };
+    NewMessage { conversation, message: Some(note), ..NewMessage::default() }
+}
+
+/// Forgets the other writers whose e-mails have all been removed, also in the webhook log.
 pub(super) async fn forget_removed(
     tx: &mut Transaction,
+    tenant: TenantName<&str>,
     conversation: u64,
     remaining: &[ConversationMessage],
 ) -> Result<(), Error> {
@@ -96,6 +113,7 @@ pub(super) async fn forget_removed(
     let listed: Vec<String> = tx.fetch_all(sql, &[call_id(conversation).into()]).await?;
     for email in listed {
         if remaining.iter().all(|message| writer(message).as_ref() != Some(&email)) {
+            webhook_outbox::erase_customer(tx, tenant, &call_id(conversation), &email).await?;
             let sql = "DELETE FROM conversation_writers WHERE conversation_id = $1 AND email = $2";
             tx.execute(sql, &[call_id(conversation).into(), email.into()]).await?;
         }

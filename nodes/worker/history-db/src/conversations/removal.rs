@@ -138,7 +138,7 @@ async fn reindex(
     let params = range_params(tenant, conversation.id, 1, u32::MAX);
     let messages: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
     let messages = Vec::from_iter(messages.into_iter().map(public_message));
-    other_writers::forget_removed(tx, conversation.id, &messages).await?;
+    other_writers::forget_removed(tx, tenant, conversation.id, &messages).await?;
     let index = |message| text_index::index_row(tenant, conversation, message);
     let rows = messages.iter().filter_map(index).collect();
     text_index::insert(tx, rows).await

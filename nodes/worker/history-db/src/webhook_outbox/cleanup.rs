@@ -247,6 +247,41 @@ pub(crate) async fn erase_message(
     conversation_id: &str,
     number: u32,
 ) -> Result<(), Error> {
+    let blank = |data: &mut serde_json::Value| {
+        let is_match = data["number"] == number && data["text"].is_string();
+        if is_match {
+            data["text"] = "".into();
+            data["attachments"] = serde_json::json!([]);
+        }
+        is_match
+    };
+    rewrite_events(transaction, tenant, conversation_id, &blank).await
+}
+
+/// Blanks a former customer's name and addresses in the events of a conversation.
+pub(crate) async fn erase_customer(
+    transaction: &mut Transaction,
+    tenant: TenantName<&str>,
+    conversation_id: &str,
+    email: &str,
+) -> Result<(), Error> {
+    let blank = |data: &mut serde_json::Value| {
+        let is_match = data["customer"]["email"] == email;
+        for field in ["address", "name", "email"].into_iter().filter(|_| is_match) {
+            data["customer"][field] = "".into();
+        }
+        is_match
+    };
+    rewrite_events(transaction, tenant, conversation_id, &blank).await
+}
+
+/// Passes the data of each event of a conversation to `change`, and stores it if that returns true.
+async fn rewrite_events(
+    transaction: &mut Transaction,
+    tenant: TenantName<&str>,
+    conversation_id: &str,
+    change: &(dyn Fn(&mut serde_json::Value) -> bool + Sync),
+) -> Result<(), Error> {
     sql_row! { struct Delivery { delivery_id: i64, body: String } }
 
     for webhook in lock_webhooks_of(transaction, tenant).await? {
@@ -254,11 +289,9 @@ pub(crate) async fn erase_message(
         let key = [webhook.ordering_key(conversation_id).into()];
         for Delivery { delivery_id, body } in transaction.fetch_all(sql, &key).await? {
             let mut event: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
-            if event["data"]["number"] != number || !event["data"]["text"].is_string() {
+            if !event.get_mut("data").is_some_and(change) {
                 continue;
             }
-            event["data"]["text"] = "".into();
-            event["data"]["attachments"] = serde_json::json!([]);
             let sql = "UPDATE webhook_deliveries SET body = $2 WHERE delivery_id = $1";
             transaction.execute(sql, &[delivery_id.into(), event.to_string().into()]).await?;
         }

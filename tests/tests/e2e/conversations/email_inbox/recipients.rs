@@ -2,7 +2,10 @@
 
 use anyhow::{Context as _, ensure};
 use serde_json::json;
-use tests::fixtures::conversation_fixture::texts;
+use tests::{
+    condition_polling::wait_for,
+    fixtures::conversation_fixture::{decimal_id, texts},
+};
 
 use super::{KIM, ROBOT, SAM, lease, wait_for_delivery, wait_for_subject};
 
@@ -165,8 +168,14 @@ fn mail_reaches_only_those_for_whom_it_was_written() -> anyhow::Result<()> {
     ensure!(servers.received(SAM)?.is_empty());
 
     // Neither of them is the customer now.
+    let cursors = json!({ "conversations": [{ "conversation_id": decimal_id(&id)? }] });
     for (address, words) in [(KIM, "Elm Street"), (ROBOT, "We lost it")] {
-        fixture.cluster.query(&["forget", "--email", address, "--yes"])?;
+        let desk = || anna.rpc("Conversations/WaitForMessages", &cursors).map(|it| it.to_string());
+        ensure!(desk()?.contains(words));
+        let report = fixture.cluster.query(&["forget", "--email", address, "--yes"])?;
+        let mut stores = report["stores"].as_array().into_iter().flatten();
+        ensure!(stores.any(|it| it["store"] == "conversations" && it["found"] == 1), "{report}");
+        wait_for("the desk has lost it too", || desk().ok().filter(|it| !it.contains(words)))?;
         let shown = api.conversation(&id)?.to_string();
         ensure!(!shown.contains(words) && shown.contains("For Kim"), "{shown}");
     }

@@ -119,8 +119,8 @@ impl PersonalDataStore for Conversations<'_> {
 
     async fn find(&self, _: &DataSubject) -> Result<Found, StoreError> {
         let found = self.found.as_ref().map_err(store_error)?;
-        let (count, calls) = (found.conversations.len(), found.contacts.clone());
-        Ok(Found { count, calls, ..Found::default() })
+        let count = found.conversations.len() + found.other_conversations as usize;
+        Ok(Found { count, calls: found.contacts.clone(), ..Found::default() })
     }
 
     async fn erase(&self, _: &DataSubject, _: &[Arc<Tombstone>]) -> Result<(), StoreError> {

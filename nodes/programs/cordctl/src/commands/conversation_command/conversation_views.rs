@@ -117,7 +117,7 @@ fn draw_message(message: &ConversationMessage, page: &mut TextOutputBuffer) {
 
     message.text.lines().for_each(|line| page.line(format!("    {line}")));
     if message.removed {
-        page.line("  Notice: A supervisor has removed this message.");
+        page.line("  Notice: This message has been removed.");
     }
     if message.rating > 0 {
         page.line(format!("  Rating: {} of 5", message.rating));
