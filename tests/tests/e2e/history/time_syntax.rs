@@ -122,7 +122,10 @@ fn time_fields(message: &DescriptorProto) -> anyhow::Result<Vec<&str>> {
         let last_word = name.rsplit('_').next().unwrap_or_default();
         let is_word = ["at", "date", "day", "from", "since", "until"].contains(&last_word);
         // The `from` of a message is its sender.
-        is_word && *name != "forwarded_from" && message.name() != "PostInboxMessageRequest"
+        // A follow-up needs an open conversation, so `conversations::support_day` tests its time.
+        is_word
+            && !["forwarded_from", "follow_up_at"].contains(name)
+            && message.name() != "PostInboxMessageRequest"
     };
     let of_type = |kind: Type| {
         message.field.iter().filter(move |field| field.r#type() == kind).map(|field| field.name())

@@ -36,7 +36,8 @@ pub(super) fn handle_conversation(cli: &Cli) -> anyhow::Result<()> {
         "--- { kind: Queue, name: chats, channel: chat, wrap_up_seconds: 300 }
 --- { kind: Queue, name: other-chats, channel: chat }
 --- { kind: Inbox, name: messenger, type: api, route: { queue: other-chats } }
---- { kind: Agent, name: dora, queues: [chats], start: ready }",
+--- { kind: Agent, name: dora, queues: [chats], start: ready }
+--- { kind: Agent, name: erik, queues: [other-chats], start: not-ready }",
     )?;
     cli.run("apply -f inbox.yaml")?;
     let receipt =
@@ -58,7 +59,27 @@ pub(super) fn handle_conversation(cli: &Cli) -> anyhow::Result<()> {
     ensure!(page.contains("Attachment 0: inbox.yaml") && page.contains("\n    Hello\n"), "{page}");
     cli.expect(&format!("conversation close {id}"), json!({ "state": "wrap-up" }))?;
     cli.expect(&format!("conversation end-wrap-up {id}"), json!({ "state": "closed" }))?;
+    work_backlog(cli)?;
+    cli.run("delete agent erik --yes")?;
     cli.run("delete agent dora --yes").map(drop)
+}
+
+/// Nobody is offered what waits in `other-chats`.
+fn work_backlog(cli: &Cli) -> anyhow::Result<()> {
+    let receipt = cli.run("conversation start messenger --to c-8 Hello")?;
+    let id = receipt["conversation_id"].as_str().context("the receipt has no ID")?;
+    cli.run(&format!("conversation follow-up {id} --at +1h"))?;
+    let changed = json!({ "changed": 1 });
+    cli.expect(&format!("conversation transfer-many {id} --queue other-chats"), changed.clone())?;
+    cli.expect(&format!("conversation close-many {id}"), changed)?;
+    cli.expect(&format!("conversation reopen {id}"), json!({ "state": "queued" }))?;
+    cli.expect(&format!("conversation pick {id} --agent erik"), json!({ "agent": "erik" }))?;
+
+    cli.run(&format!("conversation block {id}"))?;
+    cli.expect("conversation blocked", json!([{ "address": "c-8" }]))?;
+    cli.run("conversation unblock messenger c-8")?;
+    cli.run(&format!("conversation remove {id} 1 --yes"))?;
+    cli.expect(&format!("conversation erase {id} --yes"), json!({ "complete": true })).map(drop)
 }
 
 /// The campaign's queue has no agent, so nobody is dialled.
