@@ -79,7 +79,8 @@ fn work_backlog(cli: &Cli) -> anyhow::Result<()> {
     cli.expect("conversation blocked", json!([{ "address": "c-8" }]))?;
     cli.run("conversation unblock messenger c-8")?;
     cli.run(&format!("conversation remove {id} 1 --yes"))?;
-    cli.expect(&format!("conversation erase {id} --yes"), json!({ "complete": true })).map(drop)
+    cli.expect(&format!("conversation erase {id} --tenant main --yes"), json!({ "complete": true }))
+        .map(drop)
 }
 
 /// The campaign's queue has no agent, so nobody is dialled.
