@@ -37,7 +37,7 @@ pub(super) fn evaluate_call(cli: &Cli, call: &str) -> anyhow::Result<()> {
     cli.expect("evaluation report --group-by question --interval month", row)?;
     let csv = cli.text("evaluation report -o csv")?;
     ensure!(csv.starts_with("NAME,EVALUATIONS,SCORE,") && csv.contains("boris,1,62.50,"), "{csv}");
-    let audit = cli.text("audit --limit 200")?;
+    let audit = cli.text("audit --limit 500")?;
     ensure!(audit.contains("add a note") && !audit.contains("Interrupted"), "{audit}");
     act("reopen", "", json!({ "state": "draft" }))?;
     act("reassign", "maria --due-days 3", json!({ "evaluator": "maria" }))?;
@@ -54,7 +54,7 @@ pub(super) fn read_history(cli: &Cli, call: &str) -> anyhow::Result<()> {
         "stats queue --from=-1h",
         json!({ "rows": [{ "name": "support", "answered": 1 }] }),
     )?;
-    ensure!(cli.text("audit --limit 200")?.contains("ResetSso"));
+    ensure!(cli.text("audit --limit 500")?.contains("ResetSso"));
     cli.write("policy.yaml", "{ kind: Queue, name: sales, ring_seconds: 9 }")?;
     let simulated = cli.run("simulate --policy policy.yaml --live --tenant main")?;
     ensure!(simulated["recorded_calls"].as_u64() > Some(0), "{simulated}");
