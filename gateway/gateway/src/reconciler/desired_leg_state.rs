@@ -236,6 +236,9 @@ impl LegReconciler {
         };
         let ended = self.legs.get(&MediaLegId { leg: CALLER_LEG, ..key }).is_some_and(has_hung_up);
         if ended {
+            // The order shows that the shard has accepted the call. It must learn of the caller's end first,
+            // or it would pause the agent as unreachable.
+            self.settle_refused_offer(MediaLegId { leg: CALLER_LEG, ..key }, true);
             self.on_leg_ended(key, v1::EndCause::Ordered, 0);
         }
         !ended

@@ -94,8 +94,12 @@ impl PendingCommand {
 
 /// Returns what is sent in place of a command that is no longer wanted. If an earlier attempt was applied,
 /// the shard repeats its reply for the ID. Otherwise it rejects this, because no leg has the number 0.
+///
+/// The command must be well formed: the shard rejects a malformed one before it looks up the ID, and the
+/// gateway would then forget a call that the shard has accepted.
 fn withdrawal(call: u64) -> Kind {
-    Kind::EndLeg(v1::EndLeg { call, ..v1::EndLeg::default() })
+    let cause = v1::EndCause::Cancelled.into();
+    Kind::EndLeg(v1::EndLeg { call, cause, ..v1::EndLeg::default() })
 }
 
 /// What the shard connection must do after a reply to a command.

@@ -387,24 +387,39 @@ fn two_gateways_share_the_queue() -> anyhow::Result<()> {
 
 #[test]
 fn calls_without_quorum_are_rejected_with_retry_after() -> anyhow::Result<()> {
+    reject_a_call_without_quorum(false)
+}
+
+/// The remaining leader has the call in its log, and commits it when the quorum returns.
+#[test]
+fn rejected_call_that_is_committed_later_leaves_the_queue() -> anyhow::Result<()> {
+    reject_a_call_without_quorum(true)
+}
+
+fn reject_a_call_without_quorum(leader_survives: bool) -> anyhow::Result<()> {
     let mut fixture =
         SippCallFixture::start_private(&["ready"], DevClusterOptions::with_config(""))?;
-    let nodes: Vec<String> = fixture
+    let mut nodes: Vec<String> = fixture
         .cluster
         .processes()?
         .into_iter()
         .filter(|row| row.role == "node")
         .map(|row| row.id)
         .collect();
+    let leader = fixture.cluster.leader(1)?;
+    nodes.sort_by_key(|id| (*id == leader) == leader_survives);
     let killed_nodes = &nodes[..2];
     for id in killed_nodes {
         fixture.cluster.kill(id)?;
     }
     fixture.caller("caller_comes_back_later").run(&fixture.ports)?;
+
+    // Of two nodes, the one with the longer log wins the election.
     for id in killed_nodes {
         fixture.cluster.restart(id)?;
+        fixture.cluster.leader(1)?;
     }
-    fixture.cluster.leader(1)?;
+
     // The call that was rejected while the cluster had no quorum may still appear in the call list.
     // Wait until it has been cleaned up before placing the next call.
     fixture
@@ -413,7 +428,10 @@ fn calls_without_quorum_are_rejected_with_retry_after() -> anyhow::Result<()> {
     // Raft may have committed the rejected call after the quorum returned, and briefly reserved the
     // agent for it. Her phone never rang, so she must be ready again and not penalised for a missed
     // call.
-    fixture.cluster.wait_for_agent("anna", "ready")?;
+    let anna =
+        fixture.cluster.query_until(&["agent", "show", "anna"], |it| it["state"] != "reserved")?;
+    ensure!(anna["state"] == "ready", "{anna}");
+
     let agent = SippScenario::agent("agent_hangs_up", fixture.agents[0])
         .substitute("talk_ms", "300")
         .start(&fixture.ports)?;
