@@ -172,7 +172,12 @@ async function answersQuestionsAndSwitchesToEmail() {
   await (await (await arrive(await newDevice())).open()).sees('Nobody is available at the moment.');
   await asAdmin('/agents/anna/login', {});
 
-  const visitor = await (await arrive(await newDevice())).open();
+  // The nodes remember for a moment that nobody was logged in.
+  const visitor = await eventually('the widget offers a chat again', async () => {
+    const next = await arrive(await newDevice());
+    const [response] = await Promise.all([next.page.waitForResponse('**/session'), next.open()]);
+    return (await response.json()).unstaffed ? next.page.context().close().then(() => undefined) : next;
+  });
   const { page } = visitor;
   await page.getByLabel('Name').fill('Omar Haddad');
   await page.getByLabel('Order number').fill('4711');
