@@ -79,7 +79,9 @@ function Message({ conversation, customer, message, menu }: Pick<TranscriptProps
 
   // A colleague of the customer, or the addressee of a forward, can write in the same thread.
   const sender = message.email?.reply_to || message.email?.from;
-  const writer = sender && sender !== customer?.email ? sender : customerName(customer);
+  const isCustomer = !sender || sender === customer?.email;
+  // A removed e-mail has lost its sender, who may not be the customer.
+  const writer = message.removed && message.email ? '' : isCustomer ? customerName(customer) : sender;
   return (
     <li data-side={side} data-acknowledgement={kind === 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' || undefined}>
       <p class="conversation-byline">

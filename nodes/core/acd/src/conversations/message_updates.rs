@@ -200,7 +200,7 @@ fn call_agent(cx: &mut Context, key: ConversationKey, was_answered: bool, cause:
 fn replied(cx: &mut Context, key: ConversationKey, update: &ConversationUpdate) {
     let (author, at) = (cx.agent_key(&update.agent).ok(), stored_at(cx, update));
     contact_history::count_reply(cx, key, author, at);
-    // A bot may only have said that an agent will come, so whoever takes the conversation still owes an answer.
+    // A bot may only have said that an agent will come, so the next agent still owes an answer.
     let is_holding_reply = author.is_none() && cx.conversations[key].state.is_in_queue();
     if !(is_holding_reply && has_turns(cx)) {
         cx.conversations.update(key, |row| row.unanswered_since = None);

@@ -5,13 +5,13 @@ use api_types::{
     TenantName,
     v1::{
         Conversation, ConversationMessage, ConversationMessageKind, ConversationNoteEvent,
-        MessageJournalEntry, MessageRemoval, NewMessage,
+        JournalConversation, MessageJournalEntry, MessageRemoval, NewMessage,
     },
 };
 
 use super::{
     MessageStore,
-    rows::{MESSAGE_RANGE, MessageRow, public_message, range_params},
+    rows::{ConversationRow, MESSAGE_RANGE, MessageRow, public_message, range_params},
     validation::{email_key, is_inbound},
 };
 use crate::{
@@ -72,19 +72,39 @@ impl MessageStore {
             let ids: Vec<String> =
                 tx.fetch_all(sql, &[tenant.into(), email.as_str().into()]).await?;
             for conversation in ids.iter().map(|id| parse_id(id)) {
-                let params = range_params(tenant, conversation, 1, u32::MAX);
-                let rows: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
-                let messages = rows.into_iter().map(public_message);
-                let own = messages.filter(|it| writer(it).as_ref() == Some(&email));
-                removals.extend(own.map(|it| MessageRemoval {
-                    conversation,
-                    number: it.number,
-                    attachment: None,
-                }));
+                removals.extend(removals_in(&mut tx, tenant, conversation, &email).await?);
             }
         }
         tx.commit().await.map(|()| removals)
     }
+}
+
+/// Returns the removals of one writer's e-mails, and of the later bounces, which return replies that quote them.
+async fn removals_in(
+    tx: &mut Transaction,
+    tenant: TenantName<&str>,
+    conversation: u64,
+    email: &str,
+) -> Result<Vec<MessageRemoval>, Error> {
+    let params = range_params(tenant, conversation, 1, u32::MAX);
+    let rows: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
+    let sql = "SELECT @columns FROM stored_conversations
+        WHERE tenant || '' = $1 AND conversation_id = $2";
+    let header: Option<ConversationRow> = tx.fetch_optional(sql, &params[..2]).await?;
+    let customer = header.and_then(|row| JournalConversation::from(row).conversation?.customer);
+    let customer = customer.map(|it| it.email);
+
+    let is_own = |message: &ConversationMessage| writer(message).as_deref() == Some(email);
+    // The e-mails of a blocked customer are automatic too.
+    let may_be_bounce = |message: &ConversationMessage| {
+        let is_automatic = message.kind() == ConversationMessageKind::Automatic;
+        is_automatic && !message.removed && writer(message) != customer
+    };
+    let messages = rows.into_iter().map(public_message).skip_while(|it| !is_own(it));
+    let removed = messages.filter(|it| is_own(it) || may_be_bounce(it));
+    Ok(removed
+        .map(|it| MessageRemoval { conversation, number: it.number, attachment: None })
+        .collect())
 }
 
 /// Returns the note that removes a message for an erasure.
@@ -96,7 +116,7 @@ pub(super) fn removal_note(
         kind: ConversationMessageKind::Note.into(),
         event: ConversationNoteEvent::ContentRemoved.into(),
         refers_to: number,
-        text: format!("Removed message {number}, because its writer's data was erased."),
+        text: format!("Removed message {number}, because it had a person's erased data."),
         ..ConversationMessage::default()
     };
     NewMessage { conversation, message: Some(note), ..NewMessage::default() }

@@ -44,7 +44,7 @@ pub(super) fn normalise(new: &mut NewMessage) -> Result<(), String> {
     let customer = new.customer.get_or_insert_default();
     let kind = message.kind();
     normalise_customer(customer, inbox_type);
-    // Whoever types an address has not shown that they serve its owner.
+    // An agent who types an address has not shown that they serve its owner.
     customer.verified &= is_inbound(kind);
     new.inbox = stored_name(&new.inbox);
     new.queue = stored_name(&new.queue);

@@ -1,7 +1,7 @@
 //! Tests who gets an e-mail, and from which address. Python's parser reads what arrives.
 
 use anyhow::{Context as _, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use tests::{
     condition_polling::wait_for,
     fixtures::conversation_fixture::{decimal_id, texts},
@@ -160,11 +160,17 @@ fn mail_reaches_only_those_for_whom_it_was_written() -> anyhow::Result<()> {
     let text = servers.wait_for_email(KIM, 1)?["text"].to_string();
     ensure!(text.contains("Elm Street") && !text.contains("lost"), "{text}");
 
+    let copy = json!({ "id": "b1", "text": "A copy", "to": ["nobody@example.net"], "cc": [KIM] });
+    anna.act(&id, "messages", &copy)?;
+    let bounce = api.wait_until(&id, "the reply bounces", |it| bounce_in(it).is_some())?;
+    ensure!(bounce_in(&bounce).is_some_and(|it| it["attachments"][0].is_object()), "{bounce}");
+    servers.wait_for_email(KIM, 2)?;
+
     servers.call(&json!(["set_policy", "defer"]))?;
     anna.reply(&id, "r3", "For Kim")?;
     anna.act(&id, "customer", &json!({ "customer_email": SAM }))?;
     servers.call(&json!(["set_policy", "accept"]))?;
-    servers.wait_for_email(KIM, 2)?;
+    servers.wait_for_email(KIM, 3)?;
     ensure!(servers.received(SAM)?.is_empty());
 
     // Neither of them is the customer now.
@@ -176,8 +182,14 @@ fn mail_reaches_only_those_for_whom_it_was_written() -> anyhow::Result<()> {
         let mut stores = report["stores"].as_array().into_iter().flatten();
         ensure!(stores.any(|it| it["store"] == "conversations" && it["found"] == 1), "{report}");
         wait_for("the desk has lost it too", || desk().ok().filter(|it| !it.contains(words)))?;
-        let shown = api.conversation(&id)?.to_string();
+        let shown = api.conversation(&id)?;
+        ensure!(bounce_in(&shown).is_some_and(|it| it["removed"] == true), "{shown}");
+        let shown = shown.to_string();
         ensure!(!shown.contains(words) && shown.contains("For Kim"), "{shown}");
     }
     Ok(())
+}
+
+fn bounce_in(conversation: &Value) -> Option<&Value> {
+    conversation["messages"].as_array()?.iter().find(|it| it["kind"] == "automatic")
 }
