@@ -1,5 +1,6 @@
 // Tests changing and resetting login passwords, and importing users from a spreadsheet.
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { assertAccessible, assertNoOverflow } from './accessible.mjs';
 import { launchWithTone, logIn, requestStep, runScenario, visit, waitVisible } from './people.mjs';
 
@@ -53,9 +54,41 @@ async function resetPasswords(page) {
   return generated;
 }
 
-/** Nora has no SIP password. She takes a call, and changes her password during it. @param {string} password */
-async function changePasswordDuringCall(password) {
-  const page = await logIn(await visit(browser, home), 'nora', password);
+/** The change ends the phone's password, which the page learns only when a gateway refuses it. @param {Page} page @param {string} password */
+async function changePasswordInAnotherTab(page, password) {
+  await page.addInitScript(() => {
+    window.WebSocket = class extends WebSocket {
+      /** @param {string} url @param {string} [protocol] */
+      constructor(url, protocol) {
+        super(url, protocol);
+        addEventListener('disconnect-phone', () => { if (this.protocol === 'sip') this.close(); });
+      }
+    };
+  });
+  const phone = new EventEmitter();
+  page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => {
+    if (/^SIP\/2.0 200[^]*REGISTER/.test(String(payload))) phone.emit('registered');
+  }));
+  const registration = () => once(phone, 'registered', { signal: AbortSignal.timeout(20_000) });
+  await Promise.all([registration(), page.reload()]);
+
+  let hasNewSession = false;
+  page.on('response', (response) => { hasNewSession ||= response.url().endsWith('/GetSession'); });
+  const data = { current_password: password, new_password: `${password}!` };
+  assert.ok((await page.request.post(`${home}/api/Desk/ChangePassword`, { headers: { origin: home }, data })).ok());
+  // The gateway learns of the change a moment later.
+  for (let attempt = 0; !hasNewSession; attempt++) {
+    assert.ok(attempt < 10, 'the gateway still accepts the former password');
+    await Promise.all([registration(), page.evaluate(() => dispatchEvent(new Event('disconnect-phone')))]);
+  }
+  return data.new_password;
+}
+
+/** Nora has no SIP password. She takes a call, and changes her password during it. @param {string} firstPassword */
+async function changePasswordDuringCall(firstPassword) {
+  const page = await logIn(await visit(browser, home), 'nora', firstPassword);
+  await waitVisible(page.getByRole('region', { name: 'Phone', exact: true }).getByText('Connected'));
+  const password = await changePasswordInAnotherTab(page, firstPassword);
   const otherSession = await apiLogIn('nora', password);
   await waitVisible(page.getByRole('region', { name: 'Phone', exact: true }).getByText('Connected'));
   await page.getByRole('button', { name: 'Ready' }).click();

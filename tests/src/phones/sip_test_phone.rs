@@ -329,6 +329,17 @@ impl SipTestPhone {
         id
     }
 
+    /// Returns the status of a request after the phone has answered the digest challenge.
+    pub fn status_with_credentials(&self, id: &str) -> anyhow::Result<u16> {
+        wait_with_timeout("the gateway responds", DEFAULT_TIMEOUT, || {
+            let call = self.get_call(id)?;
+            let mut statuses = call.responses.iter().map(|(_, status)| *status);
+            // A phone keeps the text of a challenge only when it has no credentials left to try.
+            let refusal = call.text.starts_with("SIP/2.0 401").then_some(401);
+            refusal.or_else(|| statuses.rfind(|status| ![100, 401].contains(status)))
+        })
+    }
+
     /// Performs an attended transfer that connects the remote parties of two calls (RFC 3515 with
     /// RFC 3891).
     pub fn attended_transfer(&self, id: &str, other: &str) {

@@ -132,6 +132,27 @@ fn auditor_sees_logins_exports_roles_and_rights_of_their_own_tenant() -> anyhow:
 }
 
 #[test]
+fn reads_of_personal_data_and_of_the_whole_configuration_are_recorded() -> anyhow::Result<()> {
+    let mut cluster = DevCluster::start(DevClusterOptions::one_node(CONFIG))?;
+    let desk = cluster.desk()?;
+    let root = Browser::logged_in(desk, "root", "root-secret")?;
+    let cookie = format!("Cookie: {}", root.cookie);
+    let history = "conversations/00000000000000aa/customer-contacts";
+    for path in ["voicemails", "blocked-senders", history, "config?format=yaml"] {
+        http_client::send(desk, &format!("GET /api/v1/{path}"), &cookie, "")?;
+    }
+
+    let expected = [
+        "root|search voicemails|done",
+        "root|search blocked senders|done",
+        "root|search customer histories|",
+        "root|export documents|done",
+    ];
+    let mut audrey = Browser::logged_in(desk, "audrey", "audrey-secret")?;
+    wait_for_entries(&mut audrey, &expected).map(drop)
+}
+
+#[test]
 fn verification_finds_changes_in_the_database() -> anyhow::Result<()> {
     let cluster = DevCluster::start(DevClusterOptions::one_node(CONFIG))?;
     for number in 0..5 {

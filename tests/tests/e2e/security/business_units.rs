@@ -251,7 +251,8 @@ fn check_promotion(mut centre: Centre) -> anyhow::Result<()> {
 
     let gateway = centre.fixture.cluster.sip(1);
     let registers = |name: &str, password: &str| {
-        centre.customer.phone.register(gateway, name, password).is_ok()
+        let id = centre.customer.phone.send_register(gateway, name, password);
+        centre.customer.phone.status_with_credentials(&id).is_ok_and(|status| status == 200)
     };
     let browser_registers = |session: &Value| {
         let [user, password] = ["user", "password"].map(|it| session["phone"][it].as_str());

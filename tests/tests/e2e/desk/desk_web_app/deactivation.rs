@@ -269,13 +269,13 @@ impl Clients {
     fn can_register(&self) -> anyhow::Result<bool> {
         let phone = &self.dialler.phone;
         let id = phone.send_register(self.gateway, "dialler", "secret");
-        Ok(status_with_credentials(phone, &id)? == 200)
+        Ok(phone.status_with_credentials(&id)? == 200)
     }
 
     fn can_dial_out(&self) -> anyhow::Result<bool> {
         let phone = &self.dialler.phone;
         let id = phone.call(self.gateway, "+493055508888", "dialler");
-        let is_accepted = status_with_credentials(phone, &id)? < 300;
+        let is_accepted = phone.status_with_credentials(&id)? < 300;
         if is_accepted {
             phone.cancel(&id);
         }
@@ -289,17 +289,6 @@ fn remove_users(cluster: &ClusterClient, arguments: &[&str]) -> anyhow::Result<(
         let remove = |name| scope.spawn(move || cluster.query(&[arguments, &[name]].concat()));
         let mut commands = LEAVERS.map(remove).into_iter();
         commands.try_for_each(|it| it.join().ok().context("a thread panicked")?.map(drop))
-    })
-}
-
-/// Returns the status of a request after the phone has answered the digest challenge.
-fn status_with_credentials(phone: &SipTestPhone, id: &str) -> anyhow::Result<u16> {
-    wait_for("the gateway responds", || {
-        let call = phone.get_call(id)?;
-        let mut statuses = call.responses.iter().map(|(_, status)| *status);
-        // A phone keeps the text of a challenge only when it has no credentials left to try.
-        let refusal = call.text.starts_with("SIP/2.0 401").then_some(401);
-        refusal.or_else(|| statuses.rfind(|status| ![100, 401].contains(status)))
     })
 }
 
