@@ -6,7 +6,7 @@ ALL_PARTS=(
     advisories debug-build lints slow-unit-tests acd-tests simulator-tests rewinds
     release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14 upgrade-from-15
     reference-centre reference-centre-upgrade
-    alert-tests campaign-tests history-tests history-backlog recording-tests chat-load planning-load speech-accuracy other-slow-tests
+    alert-tests desk-tests campaign-tests history-tests history-backlog recording-tests chat-load planning-load speech-accuracy other-slow-tests
     fuzz simulation campaign-simulation packaging kubernetes soak-1 soak-2
     wait-estimate-accuracy forecast-accuracy forecast-seasons redaction-corpus mail-corpus recorded-digits
 )
@@ -18,6 +18,7 @@ RELEASE=(--release --locked -p cordboard -p cordctl)
 
 # The nextest filters of the parts that run slow end-to-end tests. The part other-slow-tests runs the rest.
 ALERT_TESTS='test(/^(observability::critical_alerts|failover::node_dependencies)::/)'
+DESK_TESTS='test(/^desk::/)'
 CAMPAIGN_TESTS='test(/^(campaigns|sms)::/)'
 HISTORY_TESTS='test(/^history::/)'
 RECORDING_TESTS='test(/^recording::/)'
@@ -133,6 +134,7 @@ part_reference_centre_upgrade() {
 }
 
 part_alert_tests() { slow_tests "binary(e2e) and $ALERT_TESTS"; }
+part_desk_tests() { slow_tests "binary(e2e) and $DESK_TESTS"; }
 part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }
 part_speech_accuracy() { slow_tests "binary(e2e) and $SPEECH_ACCURACY"; }
 
@@ -163,7 +165,7 @@ part_other_slow_tests() {
     CORDBOARD_VERSION_13=$(earlier_release "$VERSION_13")
     CORDBOARD_VERSION_14=$(earlier_release "$VERSION_14")
     export CORDBOARD_VERSION_13 CORDBOARD_VERSION_14
-    slow_tests "binary(e2e) and not ($ALERT_TESTS or $CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $CHAT_LOAD or $SPEECH_ACCURACY or $RECORDED_DIGITS)"
+    slow_tests "binary(e2e) and not ($ALERT_TESTS or $DESK_TESTS or $CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $CHAT_LOAD or $SPEECH_ACCURACY or $RECORDED_DIGITS)"
 }
 
 part_fuzz() { make fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-300}"; }

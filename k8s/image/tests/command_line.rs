@@ -6,6 +6,7 @@ use anyhow::{Context as _, ensure};
 use serde_json::Value;
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn image_is_written_to_the_given_folder_with_the_given_version() -> anyhow::Result<()> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("image-command-line");
     let _ = fs::remove_dir_all(&folder);

@@ -30,6 +30,7 @@ fn invariants_hold_on_faulty_machines_for_100_seeds() {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn node_that_ignores_its_fault_is_detected() {
     for mutant in Mutant::MACHINE {
         let mut failures =

@@ -195,6 +195,7 @@ fn desk_call_survives_gateway_crash() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn agent_without_udp_talks_through_turn_over_tcp() -> anyhow::Result<()> {
     call_agent_behind_firewall(TurnTransport::Tcp)
 }

@@ -90,6 +90,7 @@ fn examples_and_documents_match_their_schemas() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn the_crm_guide_works_with_generated_clients() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let phone = |hz| CallParticipant::new(&ports, hz, CallAnswerPolicy::Answer);

@@ -67,6 +67,7 @@ impl ScimClient {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn scim2_tester_passes_and_http_errors_are_scim_errors() -> anyhow::Result<()> {
     let mut cluster = DevCluster::start(DevClusterOptions::one_node("kind: Queue\nname: sales\n"))?;
     let client = ScimClient::connect(&mut cluster, "main")?;

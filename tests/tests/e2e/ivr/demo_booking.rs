@@ -30,6 +30,7 @@ const KEYPAD_DIALOGUE: [(&str, u32, &str); 6] = [
 const SHORTENED_PROMPTS: [&str; 3] = ["book-appointment-welcome", "not-understood", "did-you-mean"];
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn caller_books_with_keys_without_an_engine() -> anyhow::Result<()> {
     let options = DevClusterOptions { demo: true, ..DevClusterOptions::one_node("") };
     let mut cluster = DevCluster::start(options)?;

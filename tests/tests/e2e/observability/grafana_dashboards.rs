@@ -74,6 +74,7 @@ struct Dashboards {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn every_panel_has_data_and_faults_are_visible() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let collector = OtlpReceiver::start(ports.next_port()?)?;

@@ -63,6 +63,7 @@ fn agent_consults_records_and_dials_out() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn agent_consults_a_queue_fills_in_the_script_and_forwards_calls() -> anyhow::Result<()> {
     let config = "\
 --- { kind: Centre, name: main, country: DE }

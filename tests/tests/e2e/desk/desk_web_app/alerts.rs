@@ -23,6 +23,7 @@ const CONFIG: &str = "\
 ";
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn alerts_and_preferences_move_to_the_server_with_the_upgrade() -> anyhow::Result<()> {
     let disks = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/version-14/disks.tar.gz");
     let mut cluster = DevCluster::start_with_disks(&disks, DevClusterOptions::with_config(CONFIG))?;

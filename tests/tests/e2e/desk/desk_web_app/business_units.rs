@@ -14,6 +14,7 @@ const CONFIG: &str = "
 ";
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn units_and_custom_roles_limit_the_pages_and_a_tenant_is_deleted() -> anyhow::Result<()> {
     let mut cluster = DevCluster::start(DevClusterOptions::one_node(CONFIG))?;
     run_browser_script(&mut cluster, "business-units", "", |_, request| {

@@ -131,6 +131,7 @@ fn browser_follows_the_g711_variant_of_the_other_party() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn browser_changes_to_opus_when_it_loses_packets() -> anyhow::Result<()> {
     run_scenario("packet loss", &[])
 }

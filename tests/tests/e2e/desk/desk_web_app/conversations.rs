@@ -44,6 +44,7 @@ fn agent_and_supervisor_handle_conversations() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn support_team_writes_first_and_clears_a_backlog() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let (servers, crm_port) = (MailServers::start(&ports)?, ports.next_range(1)?);
@@ -87,6 +88,7 @@ fn support_team_writes_first_and_clears_a_backlog() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn demo_visitor_is_served_through_a_failover_and_then_forgotten() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let rtp = RtpPeer::new(ports.socket()?)?;

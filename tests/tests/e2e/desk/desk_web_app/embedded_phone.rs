@@ -46,6 +46,7 @@ fn crm_controls_the_phone_and_only_one_tab_rings() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn crm_logs_the_phone_out_and_names_the_expected_user() -> anyhow::Result<()> {
     run_with_crm("embed-log-out", "")
 }

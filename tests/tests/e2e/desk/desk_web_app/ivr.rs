@@ -121,6 +121,7 @@ fn run_drafts_script(cluster: &mut DevCluster, scenario: &str) -> anyhow::Result
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn two_managers_share_a_draft_and_start_flows_from_templates() -> anyhow::Result<()> {
     run_drafts_script(&mut DevCluster::start(DevClusterOptions::one_node(CONFIG))?, "drafts")
 }
@@ -173,6 +174,7 @@ fn manager_improves_a_speech_menu_and_tests_slot_questions() -> anyhow::Result<(
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn editor_publishes_before_the_upgrade_is_finished() -> anyhow::Result<()> {
     let disks = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/version-14/disks.tar.gz");
     let options = DevClusterOptions::with_config("kind: Queue\nname: support\n");

@@ -20,6 +20,7 @@ const CONFIG: &str = "
 ";
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn browsers_search_and_page_a_large_tenant_on_the_server() -> anyhow::Result<()> {
     let mut config = CONFIG.to_owned();
     for number in 1..=COLLEAGUES {

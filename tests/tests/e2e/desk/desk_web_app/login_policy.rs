@@ -58,6 +58,7 @@ fn access_review_shows_what_leavers_left_behind() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn session_limits_warn_and_never_end_a_call() -> anyhow::Result<()> {
     run_with_session_limits("")
 }

@@ -46,6 +46,7 @@ const CONFIG: &str = "\
 const BEEP_HZ: f64 = 1_000.0;
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn team_supervisor_staffs_a_queue_in_four_clicks() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let anna = CallParticipant::new(&ports, 700, CallAnswerPolicy::Answer)?;

@@ -140,6 +140,7 @@ fn outage_of_the_store_turns_no_call_away() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "takes half a minute; `make nightly` runs it"]
 fn deletion_after_a_lost_mount_reaches_the_store_when_that_is_back() -> anyhow::Result<()> {
     let mut it = Installation::start()?;
     let mut worker = ClusterProcess::take_over(&mut it.calls.cluster, "w1")?;
