@@ -60,9 +60,13 @@ def _missed_calls(day: Day, agent: str) -> list[Activity]:
 def _unanswered_calls(day: Day, agent: str) -> list[Activity]:
     """An agent is talking from the moment at which they dial, also if nobody answers."""
     legs = [leg for leg in day.legs[agent] if leg.purpose == "outbound" and leg.connected is None]
-    # A call to a gateway that has been killed never reaches the centre.
-    legs = [leg for leg in legs if not any(it.low <= leg.start <= it.high for it in day.failovers)]
-    return [Activity(agent, "talking", day.noticed(leg.start), day.noticed(leg.end)) for leg in legs]
+    calls = []
+    for leg in legs:
+        # A call that is dialled during a failover may never reach the centre.
+        may_be_lost = any(it.low <= leg.start <= it.high for it in day.failovers)
+        start = Range(leg.start, day.noticed(leg.end).high) if may_be_lost else day.noticed(leg.start)
+        calls.append(Activity(agent, "talking", start, day.noticed(leg.end)))
+    return calls
 
 
 def _lost_connections(day: Day, agent: str) -> list[Range]:

@@ -326,6 +326,25 @@ class CountTest(unittest.TestCase):
             script.reports["cordctl stats agent"] = {"rows": [own | {"state_ms": times, "occupancy": occupancy}]}
             self.expect(script, *violations)
 
+    def test_unanswered_call_in_a_failover_may_count_as_talking(self) -> None:
+        """It may also be lost, but it cannot outlast the hang-up at second 45."""
+        for talking_until, violations in ((None, ()), (45, ()), (50, ("talking from",))):
+            script = answered()
+            script.add(0, "boris", "logged-in", phone="baresip", queues=["sales"])
+            script.add(0, "boris", "ready")
+            script.fault("gateway-sigkill", 30, 31)
+            script.add(30, "boris", "dialled", number="+2", purpose="outbound")
+            script.add(45, "boris", "ended", reason="gave-up")
+            script.add(60, "boris", "logged-out")
+            states = [("ready", 0, 60)]
+            if talking_until:
+                states = [("ready", 0, 30), ("talking", 30, talking_until), ("ready", talking_until, 60)]
+            script.states = [
+                {"agent": "boris", "state": state, "started_at": text(since), "ended_at": text(until)}
+                for state, since, until in states
+            ]
+            self.expect(script, *violations)
+
     def test_page_may_only_round(self) -> None:
         """It needs each row and each main column."""
         titles = ["Queue", "Offered", "Answered", "Service level", "ASA", "AHT"]
