@@ -58,7 +58,7 @@ async function resetPasswords(page) {
 async function changePasswordInAnotherTab(page, password) {
   await page.addInitScript(() => {
     window.WebSocket = class extends WebSocket {
-      /** @param {string} url @param {string} [protocol] */
+      /** @param {string | URL} url @param {string | string[]} [protocol] */
       constructor(url, protocol) {
         super(url, protocol);
         addEventListener('disconnect-phone', () => { if (this.protocol === 'sip') this.close(); });
