@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use api_types::{
     message_limits::CONVERSATION_MESSAGES_MAX,
     v1::{
-        ConversationMessage, ConversationMessageKind as Kind, ConversationState, DeliveryChange,
-        InboxType, MessageDeliveryState, NewMessage,
+        ConversationMessage, ConversationMessageKind as Kind, ConversationNoteEvent,
+        ConversationState, DeliveryChange, InboxType, MessageDeliveryState, NewMessage,
     },
 };
 
@@ -29,7 +29,7 @@ const NOT_FOUND: &str = "the conversation does not exist; it may have expired or
 pub(super) enum Target {
     Existing(u64),
     New,
-    /// The message is a bounce or an automatic answer to a reply that has been erased, and may quote it.
+    /// The message is a bounce or an automatic answer that may quote something that has been erased or removed.
     Discarded,
     Refused(&'static str),
 }
@@ -66,11 +66,35 @@ impl Planner<'_> {
         let answers_erased =
             answered.is_some_and(|it| !self.conversations.contains_key(&it.conversation));
         Ok(match (found, kind) {
+            (Some(id), Kind::Automatic) if self.returns_removed_content(id, new).await? => {
+                Target::Discarded
+            }
             (Some(id), _) => Target::Existing(id),
             (None, Kind::Automatic) if answers_erased => Target::Discarded,
             (None, Kind::Customer | Kind::Automatic) => Target::New,
             (None, _) => Target::Refused(NOT_FOUND),
         })
+    }
+
+    /// Returns true if a mail server answers a reply that may quote a message that was removed afterwards.
+    /// The reply of a bounce is still marked as failed.
+    async fn returns_removed_content(&mut self, id: u64, new: &NewMessage) -> Result<bool, Error> {
+        let is_from_customer = self.conversations.get(&id).is_some_and(|it| it.is_from(new));
+        if new.inbox_type() != InboxType::Email || is_from_customer {
+            return Ok(false);
+        }
+
+        let params = range_params(self.tenant, id, 1, u32::MAX);
+        let rows: Vec<MessageRow> = self.tx.fetch_all(MESSAGE_RANGE, &params).await?;
+        let mut messages = rows.into_iter().map(public_message);
+        let reply = match references(new).last() {
+            Some(reference) => self.referenced_reply(reference).await?.map(|(_, it)| it.number),
+            None => None,
+        };
+        Ok(messages.any(|note| {
+            note.event() == ConversationNoteEvent::ContentRemoved
+                && reply.is_none_or(|reply| (note.refers_to..note.number).contains(&reply))
+        }))
     }
 
     /// Only e-mail has threads. In another inbox, a new conversation would take the customer's answers

@@ -8,6 +8,7 @@ use super::{
 };
 
 const ADA: &str = "ada@example.com";
+const SERVER_ID: &str = "0100018b2f3c4d5e-6f708192-a3b4-c5d6-e7f8-091a2b3c4d5e-000000";
 
 fn event(conversation: u64, event: Event, refers_to: u32) -> NewMessage {
     changed(reply(conversation, &format!("{event:?}-{refers_to}"), "An event"), |it| {
@@ -63,7 +64,6 @@ async fn restore_brings_back_no_removed_content_and_unblocks_nobody() {
 
 #[tokio::test]
 async fn answer_and_bounce_find_a_reply_whose_id_a_relay_has_replaced() {
-    const SERVER_ID: &str = "0100018b2f3c4d5e-6f708192-a3b4-c5d6-e7f8-091a2b3c4d5e-000000";
     let test = TestDatabase::sqlite();
     let worker = Worker::of(&test.open(), "a");
     let id = worker.send(mail(ADA, "1@a", "Order", &[])).await.conversation;
@@ -82,4 +82,38 @@ async fn answer_and_bounce_find_a_reply_whose_id_a_relay_has_replaced() {
     let updates = worker.sync(0, Vec::new()).await.updates.unwrap_or_default().updates;
     let last = updates.last().map(|it| (it.conversation, it.kind(), it.agent.as_str()));
     assert_eq!(last, Some((id, ConversationUpdateKind::ReplyFailed, "anna")));
+}
+
+#[tokio::test]
+async fn late_bounce_fails_its_reply_without_bringing_back_a_removed_message() {
+    let test = TestDatabase::sqlite();
+    let worker = Worker::of(&test.open(), "a");
+    let id = worker.send(mail(ADA, "1@a", "Order", &[])).await.conversation;
+    let send_reply = async |name: &str| {
+        worker.send(reply(id, name, "Sent")).await;
+        let sent = outcome(&claim(&worker).await[0], MessageDeliveryState::Sent);
+        let sent = DeliveryChange { server_id: format!("{SERVER_ID}{name}"), ..sent };
+        worker.store.finish_reply(worker.tenant(), sent).await.expect("the outcome is stored");
+    };
+    send_reply("1").await;
+    worker.send(event(id, Event::ContentRemoved, 1)).await;
+    send_reply("2").await;
+
+    // Only the first reply can quote the removed message.
+    for (name, number, is_stored) in [("1", 2, false), ("2", 4, true)] {
+        let reference = format!("{SERVER_ID}{name}@email.amazonses.example");
+        let bounce =
+            mail("mailer-daemon@example.com", &format!("{name}@d"), "Failed", &[&reference]);
+        let bounce = changed(bounce, |it| {
+            it.set_kind(MessageKind::Automatic);
+            it.set_delivery(MessageDeliveryState::Failed);
+        });
+        worker.send(with_file(bounce, format!("returned {name}").as_bytes())).await;
+
+        let messages = worker.messages(id).await;
+        assert_eq!(messages[number - 1].delivery(), MessageDeliveryState::Failed);
+        assert_eq!(messages.iter().any(|it| it.kind() == MessageKind::Automatic), is_stored);
+        let updates = worker.sync(0, Vec::new()).await.updates.unwrap_or_default().updates;
+        assert!(updates.iter().any(|it| it.kind() == ConversationUpdateKind::ReplyFailed));
+    }
 }
