@@ -20,7 +20,8 @@ pub(super) const AT_OUTBOUND_LIMIT: &str =
 /// Returns the caller ID for an agent's external calls: the agent's own number, or else the tenant's.
 pub(crate) fn outbound_caller_id(cx: &Context, agent: AgentKey) -> Name {
     match cx.router[agent].policy.number.as_str() {
-        "" => tenant_caller_id(cx),
+        // A replica that has restored a snapshot no longer has the settings of a deleted agent.
+        number if number.is_empty() || cx.router[agent].status().is_retired => tenant_caller_id(cx),
         number => number.into(),
     }
 }
