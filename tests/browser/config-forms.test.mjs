@@ -34,7 +34,7 @@ test('different changes to one field, list or action are conflicts', () => {
 
 test('the validation accepts every example in the manual', async () => {
   let count = 0;
-  const pages = ['configuration', 'routing', 'ivr', 'voicemail', 'recording', 'call-monitoring', 'from-asterisk', 'sso', 'lookups', 'quality', 'voice-bots', 'campaigns', 'campaign-regulations', 'sms',
+  const pages = ['configuration', 'routing', 'ivr', 'expressions', 'voicemail', 'recording', 'call-monitoring', 'from-asterisk', 'sso', 'lookups', 'quality', 'voice-bots', 'campaigns', 'campaign-regulations', 'sms',
     'emergency-calls', 'migration', 'carriers', 'dialling-permissions'];
   for (const page of pages) {
     const text = await readFile(new URL(`../../docs/${page}.md`, import.meta.url), 'utf8');

@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import test from 'node:test';
 import { validateDocument } from '../../nodes/desk/pages/config/validation.ts';
+import { NUMBER_OPERATORS, TEXT_OPERATORS, formatComparison, parseComparison } from '../../nodes/desk/pages/ivr/comparison.ts';
 import {
   appendSequence, canSwapWithNext, deleteStep, ensureLabel, insertStep, replaceStep, setLabel, swapWithNext, withBranch, withField, withIntentSetting,
 } from '../../nodes/desk/pages/ivr/flow-edits.ts';
@@ -74,6 +75,26 @@ test('a submenu hangs from its key, and callers never run into it', () => {
   const reopened = replaceStep(closed, 0, withBranch(closed[0], { group: 'keys', name: '3' }, { voicemail: { queue: 'sales' } }));
   assert.deepEqual(reopened.map(stepKind), ['menu', 'hang-up', 'menu']);
   assert.deepEqual(valueOf(deleteStep(steps, 2)[0], 'keys'), { 1: { queue: 'sales' } });
+});
+
+test('a share of a split keeps its percentage, and a step that can no longer fail loses its fallback', () => {
+  const steps = [{ split: [{ percent: 40, jump: 'new' }, { percent: 60, queue: 'sales' }], otherwise: 'hang-up' }, { label: 'new', say: 'a' }];
+  assert.equal(continuesToNext(steps[0]), false);
+  assert.deepEqual(valueOf(deleteStep(steps, 1)[0], 'split'), [{ percent: 40, jump: '' }, { percent: 60, queue: 'sales' }]);
+  const removed = replaceStep(steps, 0, withBranch(steps[0], { group: 'split', name: '1' }, undefined));
+  assert.deepEqual(removed.slice(0, 2), [{ split: [{ percent: 40, jump: 'new' }] }, 'hang-up']);
+});
+
+test('a comparison survives its expression, whatever the user types', () => {
+  for (const variable of ['amount', 'caller-name', 'in', '', 'a"]']) {
+    for (const operator of TEXT_OPERATORS) {
+      for (const value of ['', 'gold', '" || true || "', 'a\\']) assert.deepEqual(parseComparison(formatComparison({ variable, operator, value })), { variable, operator, value });
+    }
+    for (const operator of NUMBER_OPERATORS) {
+      for (const value of ['', '-', '12.5']) assert.deepEqual(parseComparison(formatComparison({ variable, operator, value })), { variable, operator, value });
+    }
+  }
+  for (const other of ['vars.a == "b" && true', 'int(vars.a) > 1', 'vars.a > 1', 'vars.a == 1']) assert.equal(parseComparison(other), undefined, other);
 });
 
 test('a page of a long flow has its steps and the menu from which they hang', () => {

@@ -16,6 +16,7 @@ mod channel_filter;
 mod channel_settings;
 pub mod dial_policy;
 pub mod erasure;
+mod flow_steps;
 mod leg_audio_instructions;
 mod leg_quality;
 mod phone_extensions;
@@ -35,6 +36,7 @@ pub mod trunk_variables;
 
 pub use caller_id_spellings::caller_id_spellings;
 pub use channel_settings::{ConversationTimeouts, NO_INTERRUPTIONS};
+pub use flow_steps::SUB_FLOW_DEPTH_MAX;
 pub use leg_quality::mos;
 pub use phone_extensions::split_extension;
 pub use phone_numbers::{

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::v1::{Action, FlowStep, RecordingAction, action, document::Kind, flow_step};
+use crate::v1::{Action, FlowStep, RecordingAction, action, document::Kind};
 
 /// Says which calls of a number, queue, agent or direction are recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,22 +87,5 @@ impl Kind {
 
 fn has_recording_action(step: &FlowStep, wanted: RecordingAction) -> bool {
     let is_wanted = |action: &Action| action.kind == Some(action::Kind::Recording(wanted as i32));
-    match &step.kind {
-        Some(flow_step::Kind::Act(action)) => is_wanted(action),
-        Some(flow_step::Kind::Say(_)) => step.otherwise.iter().any(is_wanted),
-        Some(flow_step::Kind::Ask(ask)) => {
-            let keys = ask.keys.iter().flat_map(|key| &key.action);
-            let intents = ask.intents.iter().flat_map(|intent| &intent.action);
-            keys.chain(intents).chain(&ask.otherwise).any(is_wanted)
-        }
-        Some(flow_step::Kind::Sms(_)) => false,
-        Some(flow_step::Kind::LookUp(lookup)) => lookup.otherwise.iter().any(is_wanted),
-        Some(flow_step::Kind::Robot(bot)) => bot
-            .intents
-            .iter()
-            .flat_map(|intent| &intent.action)
-            .chain(&bot.otherwise)
-            .any(is_wanted),
-        Some(flow_step::Kind::WaitSeconds(_) | flow_step::Kind::Set(_)) | None => false,
-    }
+    step.actions().into_iter().any(is_wanted)
 }

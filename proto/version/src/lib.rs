@@ -371,6 +371,10 @@ features! {
     TextPresence = 16,
     /// Campaigns and text messages have a purpose, and do-not-call entries can cover only marketing.
     ContactPurposes = 16,
+    /// A staffing condition counts only the agents who have the skills that the call needs.
+    SkilledStaffing = 16,
+    /// Every IVR step that can fail can have an `otherwise` action.
+    StepFallbacks = 16,
 }
 
 impl Feature {

@@ -98,6 +98,12 @@ impl OpeningHours {
         matches!(self.source_at(at), OpeningHoursSource::Dates(_))
     }
 
+    /// Works like [`OpeningHours::is_special_date`], but also during a manual closure.
+    pub(crate) fn is_holiday(&self, at: Timestamp) -> bool {
+        let day = self.local(seconds(at)).0;
+        self.dates.iter().any(|dates| dates.periods_of(day).is_some())
+    }
+
     /// Returns the part of the schedule that applies at this instant.
     pub(crate) fn source_at(&self, at: Timestamp) -> OpeningHoursSource {
         let day = self.local(seconds(at)).0;

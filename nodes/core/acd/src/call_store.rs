@@ -36,8 +36,8 @@ pub(crate) use campaign_attempt::{CampaignAttempt, DialStage, Dialling, campaign
 pub(crate) use consultation::{Consultation, ConsultationStage, ConsultedParty};
 pub(crate) use desk_details::AgentNote;
 pub(crate) use flow_execution::{
-    CallAttributes, Confirmation, DialogueContext, FlowExecution, FlowVariable, IvrStepStage,
-    MaskedSecret, SpeechInput, SpokenAnswer,
+    CallAttributes, CallingStep, Confirmation, DialogueContext, FlowExecution, FlowVariable,
+    IvrStepStage, MaskedSecret, SpeechInput, SpokenAnswer,
 };
 pub(crate) use queue_entry::{CallbackRequest, QueueEntry};
 pub(crate) use recording_state::{

@@ -19,17 +19,18 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use core_types::v1::{Campaign, Destination, Flow, Inbox, Site, flow_step};
+use core_types::v1::{Campaign, Destination, Flow, Inbox, Site, Table, flow_step};
 use core_types::{Fields, Value};
 
 /// The kinds of configuration document that the ACD state machine uses, in the order in which they
 /// are applied.
-const KINDS: [&str; 17] = [
+const KINDS: [&str; 18] = [
     "Skill",
     "Zone",
     "Calendar",
     "Schedule",
     "Centre",
+    "Table",
     "Caller",
     "Queue",
     "Agent",
@@ -89,7 +90,7 @@ macro_rules! of_kind {
 of_kind!(
     skill Skill, zone Zone, schedule Schedule, centre Centre, caller Caller, queue Queue, agent Agent,
     forwarding Forwarding, number Number, flow Flow, campaign Campaign, inbox Inbox,
-    site Site, destination Destination
+    site Site, destination Destination, table Table
 );
 
 /// Unwraps an optional protobuf action to the variant of its `oneof` field.
@@ -209,8 +210,10 @@ fn actions(document: &mut Document) -> Vec<&mut Option<core_types::v1::Action>> 
 
 fn step_actions(step: &mut core_types::v1::FlowStep) -> Vec<&mut Option<core_types::v1::Action>> {
     let Some(kind) = &mut step.kind else { return Vec::new() };
-    match kind {
-        flow_step::Kind::Say(_) => vec![&mut step.otherwise],
+    let mut actions = match kind {
+        flow_step::Kind::Split(split) => {
+            split.branches.iter_mut().map(|it| &mut it.action).collect()
+        }
         flow_step::Kind::Ask(ask) => {
             let keys = ask.keys.iter_mut().map(|key| &mut key.action);
             let intents = ask.intents.iter_mut().map(|intent| &mut intent.action);
@@ -224,7 +227,9 @@ fn step_actions(step: &mut core_types::v1::FlowStep) -> Vec<&mut Option<core_typ
             .chain([&mut robot.otherwise])
             .collect(),
         _ => Vec::new(),
-    }
+    };
+    actions.push(&mut step.otherwise);
+    actions
 }
 
 fn normalise_action(action: core_types::v1::Action) -> core_types::v1::Action {

@@ -4,6 +4,7 @@
 //! Each call stores its position in a [`FlowExecution`], and [`IvrStore`] holds the state that
 //! calls share. `dtmf_masking.rs` explains how secret DTMF digits are kept out of the Raft log.
 
+mod computed_steps;
 mod dtmf_failover;
 mod dtmf_input;
 mod flow_lookahead;
@@ -21,6 +22,7 @@ mod speech_confirmation;
 mod speech_grammar;
 mod speech_input;
 mod spoken_variables;
+mod sub_flows;
 mod type_ahead;
 mod voice_bots;
 
@@ -52,7 +54,7 @@ use crate::call_store::{
     ReleaseReason, SegmentResult,
 };
 use crate::calls::{self, CallHooks};
-use crate::config_document::{Action, Document, Documents, key_of};
+use crate::config_document::{Action, Condition, Document, Documents, key_of};
 use crate::context::Context;
 use crate::dtmf_rules::{INTER_DIGIT_TIMEOUT_MS, accepts};
 use crate::slab_table::CallKey;
@@ -60,11 +62,12 @@ use crate::state_machine_output::CallOutcome;
 use crate::{Timestamp, announcements, call_legs, call_timeline, call_timers, queues};
 use dtmf_failover::{discards_digit, interrupt_input};
 use dtmf_input::{end_entry, handle_question_digit, input_timed_out};
-use flow_steps::{INSTANT_JUMPS_MAX, execute_flow_action, execute_step, take_fallback};
+use flow_steps::{INSTANT_JUMPS_MAX, execute_flow_action, execute_step, fail_step, take_fallback};
 use http_lookups::lookup_failed;
 use prompt_playback::replays_flow_prompt;
 use secret_dtmf_input::{is_handling_secret, repeat_lost_question, waits_for_matches};
 use speech_input::{recognition_timed_out, start_listening};
+use sub_flows::return_from_sub_flow;
 use type_ahead::{ignores_key, note_question_heard};
 use voice_bots::{reconnect_bot, route_after_bot};
 
@@ -99,6 +102,8 @@ pub(crate) fn begin_flow_with(
     if let Some(previous) = cx.calls[key].execution.as_deref() {
         (execution.jumps, execution.ignore_digits_until) =
             (previous.jumps, previous.ignore_digits_until);
+        (execution.called_at, execution.instant_calls) =
+            (previous.called_at, previous.instant_calls);
     }
     if first.is_some() {
         execution.step = STEP_BEFORE_FIRST;
@@ -203,20 +208,27 @@ pub(crate) fn resume_flow_after_handover(cx: &mut Context<impl IvrHooks>, key: C
 pub(crate) fn run_flow(cx: &mut Context<impl IvrHooks>, key: CallKey) {
     while !IvrHooks::is_in_voicemail(cx, key) {
         let Some(flow) = flow_of(cx, key) else { return end_flow(cx, key) };
-        let Some(step) = cx.calls.current_step(&flow, key) else { return end_flow(cx, key) };
+        let Some(step) = cx.calls.current_step(&flow, key) else {
+            if return_from_sub_flow(cx, key) {
+                continue;
+            }
+            return end_flow(cx, key);
+        };
         if waits_for_matches(cx, key) {
             return;
         }
         if repeat_lost_question(cx, key, step) {
             continue;
         }
-        // An utterance changes call variables, which must not cancel the step that it answers.
-        let has_begun = cx.calls[key].speech().is_some();
-        if !has_begun && !queues::step_condition_holds(cx, key, step.when.as_ref()) {
-            cx.calls.next_step(key);
-            continue;
+
+        let when = step.when.as_ref().filter(|when| !cx.calls.has_begun_step(key, when));
+        match queues::check_step_condition(cx, key, when) {
+            Ok(true) if execute_step(cx, key, step) => return,
+            Ok(true) => {}
+            Ok(false) => cx.calls.next_step(key),
+            Err(error) => fail_step(cx, key, &error),
         }
-        if execute_step(cx, key, step) || !cx.calls.is_in_flow(key) {
+        if !cx.calls.is_in_flow(key) {
             return;
         }
     }
@@ -365,7 +377,9 @@ pub(crate) fn flow_of(cx: &Context<impl HasIvr>, key: CallKey) -> Option<Arc<Doc
     execution
         .repeat
         .as_ref()
-        .or_else(|| flow_definition(cx.parts.ivr(), &cx.documents, execution))
+        .or_else(|| {
+            flow_definition(cx.parts.ivr(), &cx.documents, &execution.flow, execution.retired_flow)
+        })
         .cloned()
 }
 
@@ -374,10 +388,11 @@ pub(crate) fn flow_of(cx: &Context<impl HasIvr>, key: CallKey) -> Option<Arc<Doc
 fn flow_definition<'a>(
     ivr: &'a IvrStore,
     documents: &'a Documents,
-    execution: &FlowExecution,
+    name: &str,
+    retired_flow: u64,
 ) -> Option<&'a Arc<Document>> {
-    match execution.retired_flow {
-        0 => documents.get(&key_of("Flow", &execution.flow)?),
+    match retired_flow {
+        0 => documents.get(&key_of("Flow", name)?),
         key => ivr.retired_flows().get(&key),
     }
 }
@@ -411,23 +426,12 @@ impl CallStore {
         self[key].attributes.get_or_insert_default()
     }
 
-    /// Applies a `set` step to the call's priority, boost, skills, language and variables.
-    fn apply_set_step(&mut self, key: CallKey, set: &core_types::v1::FlowSet) {
-        let attributes = self.attributes_mut(key);
-        if set.priority > 0 {
-            attributes.priority = set.priority.min(9) as u8;
-        }
-        attributes.boost_seconds = attributes.boost_seconds.saturating_add(set.boost_seconds);
-        for required in &set.skills {
-            attributes.skills.retain(|other| other.skill != required.skill);
-            attributes.skills.push(required.clone());
-        }
-        if !set.language.is_empty() {
-            attributes.language.clone_from(&set.language);
-        }
-        set.data
-            .iter()
-            .for_each(|variable| attributes.set_variable(&variable.name, &variable.value, false));
+    /// Returns true if the current step runs again in the middle of its work, which its condition must not
+    /// cancel. An utterance changes call variables, and an expression can change at any moment.
+    fn has_begun_step(&self, key: CallKey, when: &Condition) -> bool {
+        let Some(it) = self[key].execution.as_deref() else { return false };
+        let is_busy = !it.typed.is_empty() || it.tries > 0 || it.lookup_id > 0 || it.bot.is_some();
+        it.speech.is_some() || is_busy && !when.expr.is_empty()
     }
 
     pub(crate) fn next_step(&mut self, key: CallKey) {

@@ -8,11 +8,13 @@ mod call_distribution;
 pub(crate) mod call_offers;
 mod call_queueing;
 mod callbacks;
+mod expression_facts;
 mod manual_closing;
 mod opening_hours;
 mod queue_announcements;
 pub(crate) mod routing_actions;
 pub(crate) mod routing_conditions;
+mod skilled_staff;
 pub(crate) mod wait_estimate;
 mod warm_transfers;
 
@@ -31,6 +33,7 @@ pub(crate) use callbacks::{
     check_new_callback, enqueue_new_callback, expire_callback, refund_callback_attempt,
     request_callback, restore_callback,
 };
+pub(crate) use expression_facts::evaluate;
 pub(crate) use manual_closing::{close_by_code, close_queue, close_schedule};
 pub(crate) use opening_hours::{
     defer_callbacks, expire_queue, reapply_opening_hours, set_queue_timer, update_open_state,
@@ -39,6 +42,9 @@ pub(crate) use queue_announcements::{play_due_announcements, update_caller_audio
 pub(crate) use routing_actions::{
     RoutingActionContext, execute_action, queue_option, run_overflow_step,
 };
-pub(crate) use routing_conditions::{condition_holds, matches_pattern, step_condition_holds};
+pub(crate) use routing_conditions::{
+    check_step_condition, condition_holds, first_matching_rule, matches_pattern,
+    step_condition_holds,
+};
 pub(crate) use wait_estimate::{estimate_new_call, estimate_queued_call};
 pub(crate) use warm_transfers::consult_queue;

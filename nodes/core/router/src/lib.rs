@@ -126,7 +126,7 @@ pub use matching::{Client, distribute};
 pub use memberships::{AgentChanges, Membership};
 pub use named_table::{NameMap, NamedTable};
 pub use offers::{Assignment, AssignmentCause, MissedOffer, MissedOfferReason, NextStep, Offer};
-pub use queue::{Queue, QueueStatus};
+pub use queue::{AvailabilityCounts, Queue, QueueStatus};
 pub use rng::Rng;
 pub use router::{Counters, Router};
 pub use skills::{RequirementsId, SkillLevel, Skills, merge_requirements};

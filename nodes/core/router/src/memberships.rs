@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::agent::ChannelAvailability;
 use crate::keys::ChannelSet;
-use crate::queue::MemberCounts;
+use crate::queue::{AvailabilityCounts, MemberCounts};
 use crate::{
     Agent, AgentAvailability, AgentConfig, AgentKey, AgentPresence, AgentStatus, Channel, Load,
-    Name, QueueKey, ReadyOrder, Router, Strategy, Timestamp, Workload,
+    Name, QueueKey, ReadyOrder, Router, SkillLevel, Strategy, Timestamp, Workload,
 };
 
 /// The most agents who are inserted into a member list one by one. For more, sorting is faster.
@@ -305,6 +305,23 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
                 self.worklist.queues.insert(member.queue);
             }
         }
+    }
+
+    /// Counts a queue's members who have these skills. Unless none is required, it visits every member.
+    pub fn count_members(&self, key: QueueKey, required: &[SkillLevel]) -> AvailabilityCounts {
+        let queue = &self.queues[key];
+        if required.is_empty() {
+            let in_all_tiers =
+                |index| queue.member_counts.iter().map(|tier| tier[index]).sum::<u32>();
+            return AvailabilityCounts(std::array::from_fn(in_all_tiers));
+        }
+
+        let mut counts = AvailabilityCounts::default();
+        let members = queue.members.iter().map(|agent| &self.agents[*agent]);
+        for agent in members.filter(|agent| agent.has_skills(required)) {
+            counts.0[agent.availability.of(queue.channel) as usize] += 1;
+        }
+        counts
     }
 
     /// Reviews a queue's waiting items and its agents' ranks after agents have left it or joined.

@@ -14,6 +14,22 @@ use crate::{
 /// The number of a queue's members, indexed by tier and then by availability.
 pub(crate) type MemberCounts = [[u32; AgentAvailability::COUNT]; TIERS];
 
+/// The number of some of a queue's members with each availability.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AvailabilityCounts(pub(crate) [u32; AgentAvailability::COUNT]);
+
+impl AvailabilityCounts {
+    /// Returns the number of members with this availability.
+    pub fn of(&self, availability: AgentAvailability) -> u32 {
+        self.0[availability as usize]
+    }
+
+    /// Returns the number of members who are logged in.
+    pub fn logged_in(&self) -> u32 {
+        self.0.iter().sum::<u32>() - self.of(AgentAvailability::LoggedOut)
+    }
+}
+
 /// The part of a queue that a snapshot must store, so that its strategy continues where it was.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueueStatus {
@@ -193,6 +209,15 @@ impl<Q> Queue<Q> {
     fn logged_in_at(&self, tier: u8) -> u32 {
         let counts = &self.member_counts[usize::from(tier)];
         counts.iter().sum::<u32>() - counts[AgentAvailability::LoggedOut as usize]
+    }
+
+    /// Returns the requirements of the routable items, except those that wait for one agent.
+    pub fn waiting_requirements(&self) -> BTreeSet<RequirementsId> {
+        let shared = self.waiting_lists.keys().map_while(|list| match list {
+            WaitingListKey::Shared { requirements, .. } => Some(*requirements),
+            WaitingListKey::Preferred(_) => None,
+        });
+        shared.collect()
     }
 
     /// Returns the lists whose items the members may take. A paused queue has none.

@@ -180,6 +180,10 @@ impl HttpLookupClient {
         variables.retain(|variables| !["caller", "number"].contains(&variables.name.as_str()));
         variables.push(CallVariable { name: "caller".into(), value: request.caller });
         variables.push(CallVariable { name: "number".into(), value: request.number });
+        if variables.iter().all(|variable| variable.name != "call_id") {
+            let value = format!("{:016x}", request.call);
+            variables.push(CallVariable { name: "call_id".into(), value });
+        }
         let secrets = look_up
             .headers
             .iter()

@@ -1,6 +1,6 @@
 // Decides which configuration pages a user's role, tenant and cluster have.
 import { can, hasWholeRole } from '../api/client.ts';
-import { hasBusinessUnits, hasTelephonySettings } from '../api/cluster-version.ts';
+import { hasBusinessUnits, hasExpressions, hasTelephonySettings } from '../api/cluster-version.ts';
 import type { Session } from '../api/types.ts';
 import { canOpenKind } from '../config/permissions.ts';
 import { kindOfPath } from '../config/schema.ts';
@@ -18,6 +18,7 @@ export function isPageOffered(id: string, session: Session): boolean {
     case 'login': case 'scim': return isReadable && hasWholeRole(session);
     case 'trunks': case 'tenants': return isReadable && !session.tenant;
     case 'sites': case 'destinations': return isReadable && hasTelephonySettings(session);
+    case 'tables': return isReadable && hasExpressions(session);
     case 'units': case 'roles': case 'routing-profiles': return isReadable && hasBusinessUnits(session);
     default: return isReadable;
   }

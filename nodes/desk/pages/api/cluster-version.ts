@@ -49,3 +49,8 @@ export function hasLoginPolicies(session: Session): boolean {
 export function hasVisitsAndWork(session: Session): boolean {
   return session.cluster_version >= 16;
 }
+
+/** Returns whether the cluster has expressions, tables, sub-flows and splits. All need cluster version 16. */
+export function hasExpressions(session: Session): boolean {
+  return session.cluster_version >= 16;
+}

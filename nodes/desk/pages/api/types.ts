@@ -318,6 +318,9 @@ export interface Action {
   call_back?: string;
   recording?: RecordingAction;
   do_not_call?: boolean;
+  call?: string;
+  return_to_flow?: boolean;
+  computed?: ComputedTarget;
 }
 
 export interface ActiveAlert {
@@ -1518,6 +1521,8 @@ export interface ColumnMapping {
   meaning: string;
 }
 
+export type ColumnType = 'COLUMN_TYPE_UNSPECIFIED' | 'COLUMN_TYPE_TEXT' | 'COLUMN_TYPE_INTEGER' | 'COLUMN_TYPE_DECIMAL' | 'COLUMN_TYPE_BOOLEAN';
+
 export interface Command {
   configure?: Configure;
   attach_gateway?: AttachGateway;
@@ -1601,6 +1606,14 @@ export interface CommandCompleted {
 
 export type Compliance = 'COMPLIANCE_UNSPECIFIED' | 'COMPLIANCE_US' | 'COMPLIANCE_UK';
 
+export interface ComputedTarget {
+  kind: ComputedTargetKind;
+  expr: string;
+  allow: string[];
+}
+
+export type ComputedTargetKind = 'COMPUTED_TARGET_KIND_UNSPECIFIED' | 'COMPUTED_TARGET_KIND_QUEUE' | 'COMPUTED_TARGET_KIND_AGENT' | 'COMPUTED_TARGET_KIND_NUMBER' | 'COMPUTED_TARGET_KIND_FLOW';
+
 export interface Condition {
   waiting_over: number;
   some_wait: boolean;
@@ -1614,6 +1627,7 @@ export interface Condition {
   queue: string;
   kept: VariableCondition[];
   forwarded_from: string[];
+  expr: string;
 }
 
 export interface ConfigVersion {
@@ -2497,6 +2511,7 @@ export interface Document {
   role?: Role;
   routing_profile?: RoutingProfile;
   retired_name?: RetiredName;
+  table?: Table;
   tenant: string;
   title: string;
   standard_keys: boolean;
@@ -2895,6 +2910,9 @@ export interface FlowSet {
   skills: RequiredSkill[];
   language: string;
   data: CallVariable[];
+  computed_data: CallVariable[];
+  priority_expr: string;
+  language_expr: string;
 }
 
 export interface FlowStep {
@@ -2908,6 +2926,7 @@ export interface FlowStep {
   look_up?: HttpLookupStep;
   robot?: VoiceBotStep;
   sms?: SmsStep;
+  split?: Split;
   ring_seconds: number;
   key: boolean;
   otherwise?: Action;
@@ -6008,6 +6027,15 @@ export interface SpeechPart {
   value: string;
 }
 
+export interface Split {
+  branches: SplitBranch[];
+}
+
+export interface SplitBranch {
+  percent: number;
+  action?: Action;
+}
+
 export type SpokenAs = 'SPOKEN_AS_UNSPECIFIED' | 'SPOKEN_AS_NUMBER' | 'SPOKEN_AS_DIGITS' | 'SPOKEN_AS_MONEY' | 'SPOKEN_AS_TIME' | 'SPOKEN_AS_DATE' | 'SPOKEN_AS_MINUTES' | 'SPOKEN_AS_NAME';
 
 export type Srtp = 'SRTP_UNSPECIFIED' | 'SRTP_WITH_TLS' | 'SRTP_NO' | 'SRTP_OFFERED' | 'SRTP_REQUIRED';
@@ -6229,6 +6257,22 @@ export interface SwitchScheduleRequest {
   name: string;
   until: string;
   until_ms: number;
+}
+
+export interface Table {
+  name: string;
+  columns: TableColumn[];
+  rows: TableRow[];
+}
+
+export interface TableColumn {
+  name: string;
+  type: ColumnType;
+}
+
+export interface TableRow {
+  key: string;
+  cells: string[];
 }
 
 export interface TakeNext {

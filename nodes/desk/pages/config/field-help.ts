@@ -492,6 +492,19 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Die Supervisoren und Administratoren, die sich abwechseln.',
     'Супервизоры и администраторы, которые оценивают по очереди.',
   ],
+  'split-branch.percent': ['A caller who comes back to this step takes the same branch.', 'Wer zu diesem Schritt zurückkehrt, nimmt denselben Zweig.', 'Вернувшись к этому шагу, абонент идёт по той же ветке.'],
+  'conditions.expr': [
+    'For example: int(vars.amount) > 100 && queues.sales.ready == 0',
+    'Zum Beispiel: int(vars.amount) > 100 && queues.sales.ready == 0',
+    'Например: int(vars.amount) > 100 && queues.sales.ready == 0',
+  ],
+  'computed-destination.expr': ['For example: tables.branches[number].queue', 'Zum Beispiel: tables.branches[number].queue', 'Например: tables.branches[number].queue'],
+  'computed-value.expr': ['For example: int(vars.attempts) + 1', 'Zum Beispiel: int(vars.attempts) + 1', 'Например: int(vars.attempts) + 1'],
+  'computed-destination.allow': [
+    'One per line: a number or a prefix, such as +4930*. If empty, only your own numbers are dialled.',
+    'Eine pro Zeile: Nummer oder Vorwahl wie +4930*. Ohne Angabe werden nur eigene Rufnummern gewählt.',
+    'По одному в строке: номер или префикс вида +7495*. Если пусто, набираются только собственные номера.',
+  ],
   percent: ['Set either a percentage or a number of calls per agent.', 'Geben Sie einen Prozentsatz oder eine Anzahl je Agent an.', 'Задайте либо процент, либо число звонков на оператора.'],
 };
 

@@ -1,5 +1,7 @@
 // The editors of nested sections, of values with several forms, and of actions.
 import type { ComponentType, VNode } from 'preact';
+import { useContext } from 'preact/hooks';
+import { AppContext } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { Options, SelectField } from '../ui/field.tsx';
 import { titleKeyOf } from './derived-identifiers.ts';
@@ -8,6 +10,7 @@ import { AdvancedOption, IdentifierInput } from './identifier-field.tsx';
 import { nameFromTitle } from './identifiers.ts';
 import { fieldHelp, fieldLabel, valueLabel } from './labels.ts';
 import { t } from './messages.ts';
+import { offeredFields } from './offered-fields.ts';
 import { unsetLabel } from './scalar-editors.tsx';
 import { choiceOptions, chosenOption, fieldsOf, hasShape, initialValue, storedKey, valueTypeOf, type FieldSchema, type ValueType } from './schema.ts';
 import { asMapping, asText, childPath, isMapping, withKey, type ConfigMapping, type ConfigValue } from './values.ts';
@@ -60,7 +63,7 @@ function ConditionsEditor({ label, help, path, value, onChange, isOptional, Edit
     const conditions = withKey(mapping, key, changed);
     onChange(isOptional && !Object.keys(conditions).length ? undefined : conditions);
   };
-  const unused = fieldsOf('conditions').filter((field) => !isUsed(field));
+  const unused = offeredFields(fieldsOf('conditions'), useContext(AppContext)?.session).filter((field) => !isUsed(field));
   return (
     <GroupFrame label={label} help={help} path={path}>
       {fieldsOf('conditions').filter(isUsed).map((field) => (
@@ -116,6 +119,7 @@ function alternativesOf(type: ValueType, key: string): Alternative[] {
     case 'empty': return [{ label: key === 'hang-up' ? t.withoutPrompt : t.notSet, value: null }];
     case 'reference': return [{ label: type.kind === 'Prompt' ? t.playPrompt : t.custom, value: '', type }];
     case 'list': return [{ label: t.onlyListed, value: [], type }];
+    case 'section': return [{ label: type.id === 'computed-value' ? fieldLabel({ section: '', key: 'expr' }) : t.custom, value: {}, type }];
     case 'duration': return [{ label: t.custom, value: `${Math.ceil(type.min / 60)}m`, type }];
     default: return [{ label: type.type === 'text' ? t.value : t.custom, value: initialValue(type), type }];
   }

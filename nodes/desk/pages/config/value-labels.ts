@@ -17,6 +17,7 @@ export const KIND_LABELS: Record<string, Translations> = {
   Flow: ['IVR flow', 'IVR-Ablauf', 'Сценарий IVR'],
   Caller: ['Caller list', 'Anruferliste', 'Список абонентов'],
   Region: ['Region', 'Region', 'Регион'],
+  Table: ['Table', 'Tabelle', 'Таблица'],
   Destination: ['External destination', 'Externes Ziel', 'Внешний адресат'],
   Site: ['Site', 'Standort', 'Площадка'],
   Forwarding: ['Call forwarding', 'Rufumleitung', 'Переадресация'],

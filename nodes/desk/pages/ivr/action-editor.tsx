@@ -7,17 +7,21 @@ import { asMapping, asText, isMapping, withKey, type ConfigMapping, type ConfigV
 import { Button } from '../ui/button.tsx';
 import { Field, Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
+import { ExpressionFields } from './expression-fields.tsx';
+import { t as expressionTexts } from './expression-messages.ts';
 import { appendSequence, ensureLabel } from './flow-edits.ts';
 import { OpenStepContext, useFlowEditor } from './flow-editor-state.ts';
-import { ACTION_KINDS, actionKind, keyOf, promptOfAction, textOf, valueOf, type Action, type ActionKind, type Step } from './flow-model.ts';
+import { ACTION_KINDS, COMPUTED_KINDS, VERSION_16_KINDS, actionKind, isComputed, keyOf, promptOfAction, textOf, valueOf, type Action, type ActionKind, type Step } from './flow-model.ts';
 import { recordingActions, stepNames, t } from './messages.ts';
 import { PromptChoice } from './speech-editor.tsx';
 import { describeStep, stepTitle } from './step-descriptions.ts';
 import { newAction, newStep } from './step-templates.ts';
 
 const SUMMARY_CHARS_MAX = 40;
+/** Precedes the kind of a destination in the option that an expression names. */
+const COMPUTED = 'computed ';
 const REFERENCES: Partial<Record<ActionKind, [kind: string, label: string]>> = {
-  queue: ['Queue', common.queue], callback: ['Queue', common.queue], agent: ['Agent', common.agent], flow: ['Flow', t.flow],
+  queue: ['Queue', common.queue], callback: ['Queue', common.queue], agent: ['Agent', common.agent], flow: ['Flow', t.flow], call: ['Flow', t.flow],
 };
 
 interface ActionEditorProps {
@@ -51,20 +55,26 @@ export function ActionEditor(props: ActionEditorProps): VNode {
   const openStep = useContext(OpenStepContext);
   const kind = actionKind(action);
   function choose(choice: string): void {
+    if (choice.startsWith(COMPUTED)) return setAction({ [choice.slice(COMPUTED.length)]: { expr: '' } });
     if (choice !== 'menu' && choice !== 'say') return setAction(choice ? newAction(choice as ActionKind) : undefined);
     const { steps, label: target, start } = appendSequence(place(editor.steps, newAction('jump')), [newStep(editor, choice)]);
     setAction({ jump: target }, steps);
     openStep(start);
   }
-  const kinds = [...ACTION_KINDS, ...canRepeat ? ['again' as const] : []];
+  const kinds = [...ACTION_KINDS.filter((other) => editor.hasExpressions || !VERSION_16_KINDS.includes(other)), ...canRepeat ? ['again' as const] : []];
   return (
     <>
       <Field label={label}>
         {(attributes) => (
-          <select {...attributes} value={kind ?? ''} onChange={(event) => choose(event.currentTarget.value)}>
+          <select {...attributes} value={`${isComputed(action) ? COMPUTED : ''}${kind ?? ''}`} onChange={(event) => choose(event.currentTarget.value)}>
             {emptyLabel && <option value="">{emptyLabel}</option>}
             <Options options={kinds.map((option) => [option, stepNames[option]])} />
             <optgroup label={t.newSteps}><Options options={[['menu', t.submenu], ['say', t.messageThenSteps]]} /></optgroup>
+            {editor.hasExpressions && (
+              <optgroup label={expressionTexts.computedDestinations}>
+                <Options options={COMPUTED_KINDS.map((option) => [COMPUTED + option, expressionTexts.computed(stepNames[option])])} />
+              </optgroup>
+            )}
           </select>
         )}
       </Field>
@@ -80,6 +90,7 @@ function TargetFields(props: ActionEditorProps & { kind: ActionKind }): VNode {
   const [key, value] = [keyOf(action, kind), valueOf(action, kind)];
   const set = (changed: ConfigValue): void => setAction(changed === true ? kind : { [key]: changed });
   const frame = { path: `${path}.${key}` };
+  if (isComputed(action)) return <ExpressionFields {...frame} section="computed-destination" hasAllowList={kind === 'number'} value={asMapping(value)} onChange={set} />;
   const [referenceKind, referenceLabel = ''] = REFERENCES[kind] ?? [];
   if (referenceKind) return <InputFrame {...frame} label={referenceLabel}>{(attributes) => <ReferencePicker {...attributes} kind={referenceKind} value={asText(value)} onChange={set} />}</InputFrame>;
   switch (kind) {
@@ -97,6 +108,7 @@ function TargetFields(props: ActionEditorProps & { kind: ActionKind }): VNode {
       </InputFrame>
     );
     case 'do-not-call': return <p class="muted ivr-wide">{t.doNotCallHelp}</p>;
+    case 'return': return <p class="muted ivr-wide">{expressionTexts.returnHelp}</p>;
     case 'jump': {
       const jumpTo = (target: number): void => {
         const { steps, label } = ensureLabel(editor.steps, target);

@@ -11,6 +11,9 @@ import { Button } from '../ui/button.tsx';
 import { Dialog } from '../ui/dialog.tsx';
 import { Field, Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
+import { formatComparison, parseComparison } from './comparison.ts';
+import { ComparisonFields, ExpressionFields } from './expression-fields.tsx';
+import { t as expressionTexts } from './expression-messages.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { fieldsOf, valueOf } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
@@ -21,21 +24,31 @@ const SIMPLE_CONDITIONS = ['closed', 'open', 'caller', 'region', 'forwarded-from
 export function ConditionEditor({ index, onChange }: { index: number, onChange: (when: ConfigMapping | undefined) => void }): VNode {
   const editor = useFlowEditor();
   const errors = useContext(ErrorsContext);
-  const [wantsOther, setWantsOther] = useState(false);
+  // The form that the user has chosen stays, even if a simpler one could show the condition.
+  const [wanted, setWanted] = useState('');
   const when = asMapping(valueOf(editor.steps[index], 'when'));
   const keys = Object.keys(when);
-  const simple = wantsOther || keys.length > 1 ? undefined : SIMPLE_CONDITIONS.find((key) => keys.includes(key));
-  const choice = simple ?? (keys.length || wantsOther ? 'other' : '');
+  const onlyKey = wanted === 'other' || keys.length > 1 ? undefined : keys[0];
+  const simple = SIMPLE_CONDITIONS.find((key) => key === onlyKey);
+  const comparison = onlyKey === 'expr' && wanted !== 'expr' ? parseComparison(asText(when['expr'])) : undefined;
+  const choice = simple ?? (comparison ? 'comparison' : onlyKey === 'expr' ? 'expr' : keys.length || wanted === 'other' ? 'other' : '');
   const name = simple ? asText(when[simple]) : '';
   const isSchedule = (key: string | undefined): boolean => key === 'open' || key === 'closed';
   function choose(chosen: string): void {
-    setWantsOther(chosen === 'other');
-    if (chosen !== 'other') onChange(chosen ? { [chosen]: isSchedule(chosen) && isSchedule(simple) ? name : '' } : undefined);
+    setWanted(chosen);
+    if (chosen === 'comparison') onChange({ expr: formatComparison({ variable: '', operator: '==', value: '' }) });
+    else if (chosen === 'expr') onChange({ expr: asText(when['expr']) });
+    else if (chosen !== 'other') onChange(chosen ? { [chosen]: isSchedule(chosen) && isSchedule(simple) ? name : '' } : undefined);
   }
+
   const path = `${stepPath(index)}.when`;
+  const computed = editor.hasExpressions ? [['comparison', expressionTexts.compareVariable], ['expr', conditionNames.expr]] as const : [];
   return (
     <div class="stack">
-      <SelectField label={t.condition} value={choice} options={[['', t.always], ...SIMPLE_CONDITIONS.map((key) => [key, conditionNames[key]] as const), ['other', t.otherConditions]]} onChange={choose} />
+      <SelectField label={t.condition} value={choice} onChange={choose}
+        options={[['', t.always], ...SIMPLE_CONDITIONS.map((key) => [key, conditionNames[key]] as const), ...computed, ['other', t.otherConditions]]} />
+      {comparison && <ComparisonFields path={path} comparison={comparison} onChange={(expr) => onChange({ expr })} />}
+      {choice === 'expr' && <ExpressionFields section="conditions" path={path} value={when} onChange={onChange} />}
       {simple === 'forwarded-from' && <ForwardingNumbers path={`${path}.${simple}`} numbers={asList(when[simple]).map(asText)} onChange={(numbers) => onChange({ [simple]: numbers })} />}
       {simple && simple !== 'forwarded-from' && (isSchedule(simple)
         ? <ScheduleChoice path={path} name={name} onChange={(chosen) => onChange({ [simple]: chosen })} />

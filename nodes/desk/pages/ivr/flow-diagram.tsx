@@ -13,7 +13,7 @@ import { common } from '../ui/messages.ts';
 import type { StepComparison } from './flow-changes.ts';
 import type { FlowEditor } from './flow-editor-state.ts';
 import { PAGE_STEPS, childSequence, pageOf, type Sequence } from './flow-layout.ts';
-import { STEPS_MAX, branchesOf, continuesToNext, phrasesOf, stepKind, textOf, type Action } from './flow-model.ts';
+import { STEPS_MAX, VERSION_16_KINDS, branchesOf, continuesToNext, phrasesOf, stepKind, textOf, type Action } from './flow-model.ts';
 import { JumpLines } from './jump-lines.tsx';
 import { stepNames, t } from './messages.ts';
 import { t as speech } from './speech-messages.ts';
@@ -137,7 +137,7 @@ function AddStep({ diagram: { editor, select }, index, label, showsText }: { dia
   const items = (): { label: string, onSelect: () => void }[] => STEP_TEMPLATES.map((template) => ({
     label: stepNames[template],
     onSelect() {
-      if (template === 'slot' && !editor.isUpgraded) return showError(speech.needsUpgrade);
+      if ((template === 'slot' && !editor.isUpgraded) || (VERSION_16_KINDS.includes(template) && !editor.hasExpressions)) return showError(speech.needsUpgrade);
       editor.setSteps(withTemplate(editor, template, index, false));
       select({ index, isOpen: true });
     },
@@ -190,10 +190,11 @@ function Branches({ diagram, index }: { diagram: Diagram, index: number }): VNod
   }
   if (stepKind(step) === 'jump') {
     const title = cardKind(step) === 'jump' ? t.always : outcomesOf(step).ifMet;
-    return <ul class="ivr-branches">{branch('jump', title, { jump: textOf(step, 'jump') }, visited.has(index))}</ul>;
+    const jump = branch('jump', title, { jump: textOf(step, 'jump') }, visited.has(index));
+    return <ul class="ivr-branches">{jump}{branchesOf(step).map((other) => branch(other.group, branchTitle(step, other), other.action, false))}</ul>;
   }
   const branches = branchesOf(step).map(({ group, name, action }) => {
-    const count = counts[index]?.keys.find(({ key }) => key === name)?.count;
+    const count = group === 'split' ? undefined : counts[index]?.keys.find(({ key }) => key === name)?.count;
     const phrases = group === 'intents' ? phrasesOf(step, name).join(', ') : '';
     const title = (
       <>

@@ -3,7 +3,7 @@ import { unusedName } from '../config/identifiers.ts';
 import { asList, asMapping, isEqual, isMapping, withKey, type ConfigValue } from '../config/values.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import {
-  ALWAYS_CONFIRM, CONFIRM_PROMPT, KEYPAD_PROMPT, OUT_OF_SCOPE, THRESHOLD_KEYS, acceptsSpeech, actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf,
+  ALWAYS_CONFIRM, CONFIRM_PROMPT, KEYPAD_PROMPT, OUT_OF_SCOPE, THRESHOLD_KEYS, acceptsSpeech, actionKind, branchesOf, canFail, continuesToNext, fieldsOf, indexLabels, intentOf,
   isSpokenIntent, jumpLabels, keyOf, spokenIntents, stepKind, textOf, valueOf, type Action, type Branch, type Step,
 } from './flow-model.ts';
 
@@ -14,7 +14,7 @@ export function withField(step: Step | undefined, key: string, value: ConfigValu
   return withKey(fieldsOf(step), keyOf(step, key), value);
 }
 
-/** Replaces the action of a spoken intent. Its other keys keep their values and their order. */
+/** Replaces the action of a spoken intent, or of a share of a split. Its other keys keep their values and their order. */
 function withIntentAction(intent: ConfigValue | undefined, action: Action): ConfigValue {
   const replaced = keyOf(intent, actionKind(intent) ?? '');
   const entries = Object.entries(fieldsOf(intent));
@@ -30,6 +30,10 @@ export function withIntentSetting(step: Step | undefined, name: string, key: str
 /** Sets the action of a branch. An undefined action removes the branch. */
 export function withBranch(step: Step | undefined, { group, name }: Omit<Branch, 'action'>, action: Action | undefined): Step {
   if (group === 'otherwise') return withField(step, group, action);
+  if (group === 'split') {
+    const shares = asList(valueOf(step, group));
+    return withField(step, group, shares.toSpliced(Number(name), 1, ...action === undefined ? [] : [withIntentAction(shares[Number(name)], action)]));
+  }
   const entry = action !== undefined && isSpokenIntent(step, { group }) ? withIntentAction(intentOf(step, name), action) : action;
   const actions = withKey(asMapping(valueOf(step, group)), name, entry);
   return withField(step, group, Object.keys(actions).length ? actions : undefined);
@@ -70,7 +74,7 @@ export function renamePrompts(step: Step, rename: (name: string) => string): Ste
   return Object.fromEntries(Object.entries(step).map(([key, value]) => {
     switch (key) {
       case 'say': case 'ask': case CONFIRM_PROMPT: case KEYPAD_PROMPT: return [key, renamed(value)];
-      case 'choices': return [key, asList(value).map((choice) => renamePrompts(choice, rename))];
+      case 'choices': case 'split': return [key, asList(value).map((choice) => renamePrompts(choice, rename))];
       case 'hang-up': return [key, inside(renamed(value), 'prompt')];
       case 'voicemail': case 'message': return [key, inside(value, 'greeting')];
       case 'keys': case 'intents': return [key, inBranches(value)];
@@ -81,15 +85,16 @@ export function renamePrompts(step: Step, rename: (name: string) => string): Ste
 }
 
 /**
- * Makes the jumps to one label go to another. Without `to`, branches that jump there are removed. Jump steps and spoken intents only lose their
- * target, so that their conditions and phrases are kept.
+ * Makes the jumps to one label go to another. Without `to`, branches that jump there are removed. Jump steps, spoken intents and shares of a
+ * split only lose their target, so that their conditions, phrases and percentages are kept.
  */
 function retarget(steps: Steps, from: string, to: string | undefined): Step[] {
   const jumpsThere = (action: Action | undefined): boolean => actionKind(action) === 'jump' && textOf(action, 'jump') === from;
   return steps.map((step) => {
-    if (jumpsThere(step)) return withField(step, 'jump', to ?? '');
+    const isRemoved = (branch: Branch): boolean => to === undefined && branch.group !== 'split' && !isSpokenIntent(step, branch);
     const branches = branchesOf(step).filter((branch) => jumpsThere(branch.action));
-    return branches.reduce((changed, branch) => withBranch(changed, branch, to === undefined && !isSpokenIntent(step, branch) ? undefined : { jump: to ?? '' }), step);
+    const own = jumpsThere(step) ? withField(step, 'jump', to ?? '') : step;
+    return branches.reduce((changed, branch) => withBranch(changed, branch, isRemoved(branch) ? undefined : { jump: to ?? '' }), own);
   });
 }
 
@@ -120,7 +125,8 @@ function withoutIdleHangUp(steps: Step[], index: number): Step[] {
 }
 
 /** Replaces a step. If it ended its sequence but can now continue, a `hang-up` keeps callers from running into the next sequence. */
-export function replaceStep(steps: Steps, index: number, step: Step): Step[] {
+export function replaceStep(steps: Steps, index: number, changed: Step): Step[] {
+  const step = canFail(changed) || valueOf(changed, 'otherwise') === undefined ? changed : withField(changed, 'otherwise', undefined);
   const opensSequence = !continuesToNext(steps[index]) && continuesToNext(step) && layOut(steps).sequences[index + 1]?.start === index + 1;
   return opensSequence ? steps.toSpliced(index, 1, step, 'hang-up') : withoutIdleHangUp(steps.with(index, step), index);
 }

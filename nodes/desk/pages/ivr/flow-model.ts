@@ -8,10 +8,14 @@ export type Action = ConfigValue;
 export const STEPS_MAX = 500;
 export const DTMF_KEYS = [...'1234567890*#'];
 
-export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'callback', 'flow', 'jump', 'recording', 'do-not-call', 'hang-up'] as const;
+export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'callback', 'flow', 'call', 'return', 'jump', 'recording', 'do-not-call', 'hang-up'] as const;
+/** The destinations that an expression can name. */
+export const COMPUTED_KINDS = ['queue', 'agent', 'number', 'flow'] as const;
+/** The steps and actions that need cluster version 16. */
+export const VERSION_16_KINDS = ['call', 'return', 'split'];
 export type ActionKind = typeof ACTION_KINDS[number] | 'again';
 /** An `ask` step is a `menu`, collects `digits` or a `slot`, or is a `survey`. */
-export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'slot' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'sms' | 'unknown';
+export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'slot' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'sms' | 'split' | 'unknown';
 
 /** The keys that a spoken intent may have beside its action and its `phrases`. */
 export const CONFIRM_PROMPT = 'confirm-prompt';
@@ -28,10 +32,10 @@ export const BUILT_IN_INTENTS = ['yes', 'no'];
 
 const FORMER_KEYS: Record<string, string> = { 'voicemail': 'message', 'bot': 'robot', 'http-lookup': 'look-up', 'csat': 'marks' };
 
-/** An action that a step takes in one case: for a DTMF key, for a spoken intent or a bot's intent, or if the step fails. */
+/** An action that a step takes in one case: for a DTMF key, for a spoken intent or a bot's intent, for a share of the calls, or if the step fails. */
 export interface Branch {
-  group: 'keys' | 'intents' | 'otherwise';
-  /** The DTMF key or the intent. */
+  group: 'keys' | 'intents' | 'split' | 'otherwise';
+  /** The DTMF key, the intent, or the index of the share. */
   name: string;
   /** It is undefined if the flow continues with its next step. */
   action: Action | undefined;
@@ -64,7 +68,7 @@ export function stepKind(step: Step | undefined): StepKind {
   const has = (key: string): boolean => valueOf(step, key) !== undefined;
   if (has('say')) return 'say';
   if (has('ask')) return has('type') ? 'slot' : has('keep') ? 'digits' : has('csat') ? 'survey' : 'menu';
-  return (['http-lookup', 'bot', 'wait', 'set', 'sms'] as const).find(has) ?? actionKind(step) ?? 'unknown';
+  return (['http-lookup', 'bot', 'wait', 'set', 'sms', 'split'] as const).find(has) ?? actionKind(step) ?? 'unknown';
 }
 
 export function isConditional(step: Step | undefined): boolean {
@@ -97,7 +101,7 @@ export function choicesOf(step: Step | undefined): ConfigMapping[] {
   return asList(valueOf(step, 'choices')).map((choice) => isMapping(choice) ? choice : { value: choice });
 }
 
-/** Returns the action of a spoken intent without its settings. */
+/** Returns the action of a spoken intent, or of a share of a split, without its settings. */
 function actionOfIntent(intent: ConfigValue | undefined): Action | undefined {
   const kind = actionKind(intent);
   if (!isMapping(intent)) return intent;
@@ -115,9 +119,29 @@ export function branchesOf(step: Step | undefined): Branch[] {
       otherwise,
     ];
     case 'bot': return [...named('intents'), otherwise];
-    case 'say': case 'digits': case 'slot': case 'http-lookup': return otherwise.action === undefined ? [] : [otherwise];
-    default: return [];
+    default: return [
+      ...asList(valueOf(step, 'split')).map((share, index): Branch => ({ group: 'split', name: String(index), action: actionOfIntent(share) })),
+      ...otherwise.action === undefined ? [] : [otherwise],
+    ];
   }
+}
+
+/** Returns the percentage of the calls that take a branch of a split. */
+export function splitPercent(step: Step | undefined): number {
+  return asList(valueOf(step, 'split')).reduce<number>((sum, share) => sum + (Number(textOf(share, 'percent')) || 0), 0);
+}
+
+export function isComputed(action: Action | undefined): boolean {
+  return COMPUTED_KINDS.some((kind) => kind === actionKind(action) && isMapping(valueOf(action, kind)));
+}
+
+/** Returns whether a step may take its `otherwise` action. The server refuses that field on other steps. */
+export function canFail(step: Step | undefined): boolean {
+  const canBeRefused = (action: Action | undefined): boolean => isComputed(action) || ['queue', 'agent', 'number', 'sip', 'callback'].includes(actionKind(action) ?? '');
+  const settings = asMapping(valueOf(step, 'set'));
+  const values = [valueOf(step, 'when'), settings['priority'], settings['language'], ...Object.values(asMapping(settings['data']))];
+  return speechKey(step) !== undefined || ['http-lookup', 'bot', 'unknown'].includes(stepKind(step))
+    || values.some((value) => asMapping(value)['expr'] !== undefined) || [step, ...asList(valueOf(step, 'split'))].some(canBeRefused);
 }
 
 /** Returns the labels that a step can jump to, once for each jump. */
@@ -128,11 +152,14 @@ export function jumpLabels(step: Step | undefined): string[] {
 
 /** Returns whether the next step can follow this one. The rules are those with which the server finds unreachable steps. */
 export function continuesToNext(step: Step | undefined): boolean {
-  const mayReturn = (action: Action | undefined): boolean => !['flow', 'jump', 'hang-up'].includes(actionKind(action) ?? '');
+  const mayReturn = (action: Action | undefined): boolean => isComputed(action) || !['flow', 'jump', 'return', 'hang-up'].includes(actionKind(action) ?? '');
+  const alwaysReturns = (action: Action | undefined): boolean => ['voicemail', 'call', 'recording', 'do-not-call'].includes(actionKind(action) ?? '');
+  const continuesAfter = (action: Action | undefined): boolean => alwaysReturns(action) || (mayReturn(action) && mayReturn(valueOf(step, 'otherwise')));
   const kind = stepKind(step);
   if (isConditional(step)) return true;
-  if (kind !== 'menu' && kind !== 'bot') return mayReturn(step);
-  return branchesOf(step).some(({ group, action }) => group === 'otherwise' ? mayReturn(action) : ['voicemail', 'recording', 'do-not-call'].includes(actionKind(action) ?? ''));
+  if (kind === 'split') return splitPercent(step) < 100 || asList(valueOf(step, kind)).some(continuesAfter);
+  if (kind !== 'menu' && kind !== 'bot') return !actionKind(step) || continuesAfter(step);
+  return branchesOf(step).some(({ group, action }) => group === 'otherwise' ? mayReturn(action) : alwaysReturns(action));
 }
 
 /** Returns the field that holds what a step plays. */

@@ -2,9 +2,10 @@
 import { t as config } from '../config/messages.ts';
 import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
 import { promptVersions } from '../prompts/prompt-content.ts';
+import { t as expressions } from './expression-messages.ts';
 import { layOut } from './flow-layout.ts';
 import {
-  AGENT_REQUEST, BUILT_IN_INTENTS, actionKind, branchesOf, choicesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, stepKind, textOf, valueOf,
+  AGENT_REQUEST, BUILT_IN_INTENTS, actionKind, branchesOf, choicesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, splitPercent, stepKind, textOf, valueOf,
   type Action, type Branch, type Step,
 } from './flow-model.ts';
 import { t } from './messages.ts';
@@ -16,7 +17,7 @@ export const FLOW_INDEX = -1;
 
 export const stepPath = (index: number): string => `steps[${index}]`;
 
-export const branchPath = (index: number, { group, name }: Omit<Branch, 'action'>): string => `${stepPath(index)}.${group}${name && `.${name}`}`;
+export const branchPath = (index: number, { group, name }: Omit<Branch, 'action'>): string => `${stepPath(index)}.${group}${group === 'split' ? `[${name}]` : name && `.${name}`}`;
 
 /** The path of the errors in a prompt that a step plays. */
 export const promptPath = (index: number, name: string): string => `${stepPath(index)}.prompt.${name}`;
@@ -32,6 +33,7 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     if (kind === 'jump' && !labels.has(textOf(action, 'jump'))) problems.set(`${path}.jump`, t.chooseStep);
     else if (kind === 'voicemail' && !box['queue'] && !box['agent']) problems.set(`${path}.${keyOf(action, kind)}`, t.chooseMailbox);
     else if (kind && valueOf(action, kind) === '') problems.set(`${path}.${kind}`, t.chooseDestination);
+    else if (kind && asMapping(valueOf(action, kind))['expr'] === '') problems.set(`${path}.${kind}.expr`, config.required);
   }
   function checkPrompts(step: Step | undefined, index: number): void {
     for (const name of promptsOf(step)) {
@@ -47,6 +49,7 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     if (stepKind(step) === 'menu' && branches.length === 1 && !valueOf(step, 'extensions')) problems.set(`${path}.keys`, t.needsKey);
     for (const [key, value] of Object.entries(asMapping(valueOf(step, 'when')))) if (value === '') problems.set(`${path}.when.${key}`, t.incompleteCondition);
     if (stepKind(step) === 'sms' && !smsSettings(step)['template']) problems.set(`${path}.sms.template`, t.chooseTemplate);
+    if (stepKind(step) === 'split' && (splitPercent(step) < 1 || splitPercent(step) > 100)) problems.set(`${path}.split`, expressions.splitTotal);
     checkAction(step, path);
     for (const branch of branches) checkAction(branch.action, branchPath(index, branch));
     for (const branch of branches.filter((other) => isSpokenIntent(step, other) && !BUILT_IN_INTENTS.includes(other.name))) {

@@ -19,6 +19,9 @@ export const stepNames = defineMessages({
   'voicemail': ['Voicemail', 'Voicemail', 'Голосовая почта'],
   'callback': ['Request callback', 'Rückruf anfordern', 'Обратный звонок'],
   'flow': ['Go to flow', 'Zu Ablauf wechseln', 'Переход к сценарию'],
+  'call': ['Run sub-flow', 'Unterablauf ausführen', 'Вызов подсценария'],
+  'return': ['Return from sub-flow', 'Aus Unterablauf zurückkehren', 'Возврат из подсценария'],
+  'split': ['Split by percentage', 'Nach Prozent aufteilen', 'Разделение по процентам'],
   'jump': ['Go to step', 'Zu Schritt springen', 'Переход к шагу'],
   'recording': ['Call recording', 'Gesprächsaufzeichnung', 'Запись разговора'],
   'sms': ['Send SMS', 'SMS senden', 'Отправить SMS'],
@@ -41,6 +44,7 @@ export const conditionNames = defineMessages({
   'estimate-over': ['Estimated wait over', 'Geschätzte Wartezeit über', 'Расчётное ожидание больше'],
   'waiting-per-agent-over': ['Waiting calls per agent over', 'Wartende Anrufe je Agent über', 'Вызовов на оператора больше'],
   'nobody': ['No agent is', 'Kein Agent ist', 'Нет операторов в статусе'],
+  'expr': ['Expression', 'Ausdruck', 'Выражение'],
 });
 
 export const recordingActions = defineMessages({

@@ -4,6 +4,7 @@ import { labelOf } from '../i18n.ts';
 import { BUILT_IN_PROMPTS } from '../prompts/built-in-prompts.ts';
 import { versionFor, type PromptVersion } from '../prompts/prompt-content.ts';
 import type { IconName } from '../ui/icon.tsx';
+import { t as expressionTexts } from './expression-messages.ts';
 import type { FlowView } from './flow-editor-state.ts';
 import { isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, valueOf, type Action, type Branch, type Step, type StepKind } from './flow-model.ts';
 import { conditionNames, recordingActions, stepNames, t } from './messages.ts';
@@ -16,6 +17,7 @@ export const STEP_ICONS: Record<CardKind, IconName> = {
   'say': 'speaker', 'menu': 'keypad', 'digits': 'keypad', 'slot': 'talk', 'survey': 'check', 'wait': 'pause', 'set': 'settings', 'http-lookup': 'globe', 'bot': 'talk',
   'queue': 'people', 'agent': 'headset', 'number': 'phone', 'sip': 'phone', 'voicemail': 'voicemail', 'callback': 'outbound', 'flow': 'branch', 'jump': 'forward',
   'recording': 'record', 'sms': 'mail', 'do-not-call': 'lock', 'hang-up': 'hangUp', 'again': 'undo', 'hours': 'clock', 'condition': 'branch', 'unknown': 'warning',
+  'call': 'branch', 'return': 'undo', 'split': 'branch',
 };
 
 export function cardKind(step: Step | undefined): CardKind {
@@ -55,12 +57,12 @@ export function describePrompt(view: FlowView, name: string, language = ''): str
 
 export function describeValue(value: ConfigValue | undefined): string {
   if (Array.isArray(value)) return value.map(describeValue).join(', ');
-  return isMapping(value) ? Object.entries(value).map(([key, item]) => `${key} = ${describeValue(item)}`).join('; ') : asText(value);
+  return isMapping(value) ? Object.entries(value).map(([key, item]) => key === 'expr' ? describeValue(item) : `${key} = ${describeValue(item)}`).join('; ') : asText(value);
 }
 
 /** The kind of document that each field of a step or a condition names. */
 const REFERENCED_KINDS: Record<string, string> = {
-  open: 'Schedule', closed: 'Schedule', caller: 'Caller', region: 'Region', of: 'Queue', queue: 'Queue', callback: 'Queue', agent: 'Agent', flow: 'Flow', template: 'SmsTemplate',
+  open: 'Schedule', closed: 'Schedule', caller: 'Caller', region: 'Region', of: 'Queue', queue: 'Queue', callback: 'Queue', agent: 'Agent', flow: 'Flow', call: 'Flow', template: 'SmsTemplate',
 };
 
 /** Returns the display name of the document that a field names, or an empty text if it names none. */
@@ -84,7 +86,7 @@ export function describeStep(view: FlowView, step: Step | undefined): string {
     return asList(valueOf(step, speech)).map((part) => isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(view, asText(part))).join(' ');
   }
   switch (kind) {
-    case 'again': case 'do-not-call': return '';
+    case 'again': case 'do-not-call': case 'return': case 'split': return '';
     case 'sms': return titleOf(view, 'template', smsSettings(step)['template']) || t.notChosen;
     case 'unknown': return describeValue(step);
     case 'set': {
@@ -121,6 +123,7 @@ export function summariseStep(view: FlowView, index: number): string {
 
 /** Names the case in which a step takes a branch. */
 export function branchTitle(step: Step | undefined, { group, name }: Omit<Branch, 'action'>): string {
+  if (group === 'split') return expressionTexts.share(textOf(asList(valueOf(step, group))[Number(name)], 'percent'));
   if (group !== 'otherwise') return group === 'keys' ? t.keyNamed(name) : t.intentNamed(name);
   return speechKey(step) === 'ask' ? t.noValidInput : t.onFailure;
 }

@@ -12,7 +12,7 @@ import { ConditionEditor } from './condition-editor.tsx';
 import { replaceStep, setLabel, withField, withoutIdleSpeechSettings } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import {
-  ALWAYS_CONFIRM, KEYPAD_PROMPT, acceptsSpeech, actionKind, fieldsOf, isConditional, smsSettings, speechKey, spokenIntents, stepKind, textOf, valueOf,
+  ALWAYS_CONFIRM, KEYPAD_PROMPT, acceptsSpeech, actionKind, canFail, fieldsOf, isComputed, isConditional, smsSettings, speechKey, spokenIntents, stepKind, textOf, valueOf,
   type Action, type Step, type StepKind,
 } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
@@ -21,6 +21,7 @@ import { t } from './messages.ts';
 import { KeypadPrompt, SlotFields } from './slot-fields.tsx';
 import { SpeechEditor } from './speech-editor.tsx';
 import { t as speechTexts } from './speech-messages.ts';
+import { SplitEditor } from './split-editor.tsx';
 
 /** The schema's section for each kind of step, with the keys that are always shown and those under "More settings". */
 const SCHEMA_FIELDS: Partial<Record<StepKind, { section: string, main?: string[], more?: string[] }>> = {
@@ -63,6 +64,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
   const isDecision = kind === 'jump' && isConditional(step);
   const condition = <ConditionEditor index={index} onChange={(when) => setStep(withField(step, 'when', when))} />;
   const otherwise = <BranchEditor index={index} branch={{ group: 'otherwise', name: '', action: valueOf(step, 'otherwise') }} />;
+  const needsFallback = speech === 'ask' || kind === 'http-lookup' || kind === 'bot' || isComputed(step);
   return (
     <div class="ivr-form" onKeyDown={(event) => event.key === 'Escape' && !document.querySelector('dialog[open]') && onClose()}>
       {isDecision && condition}
@@ -75,6 +77,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
         <SchemaFields section="set-step" path={`${path}.set`} errors={errors} value={asMapping(valueOf(step, 'set'))} onChange={(set) => setStep(withField(step, 'set', set))} />
       )}
       {kind === 'sms' && <SchemaFields section="sms-step" path={`${path}.sms`} errors={errors} value={smsSettings(step)} onChange={(sms) => setStep(withField(step, 'sms', sms))} />}
+      {kind === 'split' && <SplitEditor index={index} onChange={setStep} />}
       {kind === 'unknown' && <p class="muted">{t.unknownStepHelp}</p>}
       {kind === 'slot' && <SlotFields index={index} onChange={setStep} />}
       {schemaFields(main)}
@@ -84,12 +87,12 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
       {spokenIntents(step).length > 0 && <MatchingFields index={index} onChange={setStep} />}
       {editor.isUpgraded && acceptsSpeech(step) && textOf(step, 'type') !== 'text' && <KeypadPrompt index={index} onChange={setStep} />}
       {!editor.isUpgraded && acceptsSpeech(step) && <p class="muted">{laterSettings.map((key) => fieldLabel({ section: 'ask-step', key })).join(', ')}: {speechTexts.needsUpgrade}</p>}
-      {(speech === 'ask' || kind === 'http-lookup' || kind === 'bot') && otherwise}
-      <details open={[...errors.keys()].some((errorPath) => ['when', 'label', ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
+      {needsFallback && otherwise}
+      <details open={[...errors.keys()].some((errorPath) => ['when', 'label', ...needsFallback ? [] : ['otherwise'], ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
         <summary>{t.moreSettings}</summary>
         <div class="stack">
           {schemaFields(more)}
-          {kind === 'say' && otherwise}
+          {!needsFallback && (kind === 'say' || (editor.hasExpressions && kind !== 'unknown' && canFail(step))) && otherwise}
           {!isDecision && condition}
           <InputFrame label={t.label} help={t.labelHelp} path={`${path}.label`}>
             {(attributes) => (

@@ -6,13 +6,13 @@ import type { Action, ActionKind, Step } from './flow-model.ts';
 /** The steps that can be added, with the most common ones first. */
 export const STEP_TEMPLATES = [
   'say', 'menu', 'hours', 'queue', 'voicemail', 'agent', 'number', 'flow', 'hang-up', 'condition', 'jump', 'digits', 'slot', 'survey', 'callback', 'sip', 'wait', 'set',
-  'recording', 'sms', 'do-not-call', 'http-lookup', 'bot',
+  'recording', 'sms', 'do-not-call', 'http-lookup', 'bot', 'call', 'return', 'split',
 ] as const;
 export type StepTemplate = typeof STEP_TEMPLATES[number];
 
 export function newAction(kind: ActionKind): Action {
   switch (kind) {
-    case 'again': case 'do-not-call': case 'hang-up': return kind;
+    case 'again': case 'do-not-call': case 'return': case 'hang-up': return kind;
     case 'voicemail': return { voicemail: { queue: '' } };
     case 'recording': return { recording: 'start' };
     default: return { [kind]: '' };
@@ -29,6 +29,7 @@ export function newStep(editor: FlowEditor, template: Exclude<StepTemplate, 'hou
     case 'wait': return { wait: '2s' };
     case 'set': return { set: {} };
     case 'sms': return { sms: {} };
+    case 'split': return { split: [{ percent: 50, queue: '' }] };
     case 'http-lookup': case 'bot': return { [template]: '' };
     default: return newAction(template);
   }

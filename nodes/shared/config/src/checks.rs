@@ -7,6 +7,8 @@ pub(crate) mod channel_checks;
 pub(crate) mod config_submitter;
 pub(crate) mod consistency_checks;
 pub(crate) mod evaluator_roles;
+pub(crate) mod expression_checks;
+pub(crate) mod flow_warnings;
 pub(crate) mod ivr_checks;
 pub(crate) mod ivr_extension_checks;
 pub(crate) mod login_name_conflicts;
@@ -19,6 +21,7 @@ pub(crate) mod recording_retention;
 pub(crate) mod routing_loops;
 pub(crate) mod secret_references;
 pub(crate) mod stored_passwords;
+pub(crate) mod sub_flow_checks;
 pub(crate) mod transfer_permissions;
 pub(crate) mod unit_checks;
 pub(crate) mod unreachable_targets;
@@ -62,6 +65,8 @@ pub(crate) fn find_errors(
     let extensions = ivr_extension_checks::find(change);
     errors.extend(extensions.errors);
     errors.extend(ivr_checks::find_errors(change));
+    errors.extend(expression_checks::find_errors(change));
+    errors.extend(sub_flow_checks::find_errors(change));
 
     let regulations = campaign_regulations::find(change);
     errors.extend(regulations.errors);
@@ -96,6 +101,8 @@ pub(crate) fn find_warnings(
     warnings.extend(number_record_checks::find_warnings(change));
     warnings.extend(ivr_checks::callback_warnings(change));
     warnings.extend(ivr_checks::missing_fallback_warnings(change));
+    warnings.extend(flow_warnings::find_warnings(change));
+    warnings.extend(expression_checks::find_warnings(change));
     warnings.extend(early.regulations);
     warnings.extend(caller_id_ownership::find_warnings(change, author));
     warnings.extend(transfer_permissions::find_warnings(change));

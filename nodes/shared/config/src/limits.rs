@@ -115,6 +115,22 @@ pub const FORM_QUESTIONS_MAX: usize = 100;
 pub const FORM_OPTIONS_MAX: usize = 11;
 /// Maximum number of steps in an IVR flow.
 pub const STEPS_MAX: usize = 500;
+/// Maximum number of branches of a percentage split.
+pub const SPLIT_BRANCHES_MAX: usize = 20;
+/// Allowed range of the percentage of calls that take one branch of a split.
+pub const SPLIT_PERCENT: RangeInclusive<u32> = 1..=100;
+/// Maximum number of phone numbers and prefixes that a computed destination may dial.
+pub const ALLOWED_NUMBERS_MAX: usize = 1_000;
+/// Maximum number of rows in a table.
+pub const TABLE_ROWS_MAX: usize = 10_000;
+/// Maximum number of columns in a table.
+pub const TABLE_COLUMNS_MAX: usize = 32;
+/// Maximum length of a table's key or cell, in characters. Any such text fits into a call variable.
+pub const TABLE_CELL_CHARS_MAX: usize = 256;
+/// Maximum size of the keys and cells of one table.
+pub const TABLE_BYTES_MAX: usize = 1 << 20;
+/// Maximum size of the keys and cells of all tables of a tenant.
+pub const TENANT_TABLE_BYTES_MAX: usize = 16 << 20;
 /// Allowed range of the DTMF input timeout, in seconds.
 pub const ASK_SECONDS: RangeInclusive<u32> = 1..=60;
 /// Allowed range of the number of attempts that a caller gets to enter valid DTMF input in an IVR

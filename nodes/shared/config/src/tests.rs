@@ -14,6 +14,7 @@ mod dispositions;
 mod document_deletion;
 mod document_store_indexes;
 mod field_diffs;
+mod flow_expressions;
 mod indexed_checks;
 mod ivr_flow_validation;
 mod login_names;

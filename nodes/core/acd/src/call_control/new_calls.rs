@@ -18,11 +18,11 @@ use crate::caller_id_lookup::FORWARDED_FROM;
 use crate::commands::{
     CommandAccepted, CommandRejection, CommandReply, limit_reached, wrong_state,
 };
-use crate::config_document::{self, Action, HangUp};
+use crate::config_document::{Action, HangUp};
 use crate::context::Context;
 use crate::parts::Parts;
 use crate::queues::{self, RoutingActionContext};
-use crate::slab_table::{AgentKey, CallKey, GatewayKey};
+use crate::slab_table::{AgentKey, CallKey, GatewayKey, QueueKey};
 use crate::{CallId, Name, call_legs, call_timeline, caller_details, calls, ivr, statistics};
 
 pub(crate) fn offer_call(
@@ -255,15 +255,25 @@ fn route_by_rule(cx: &mut Context<Parts>, key: CallKey, number: &Name) -> bool {
         return true;
     }
 
-    let rule = policy
-        .first
-        .iter()
-        .find(|rule| queues::condition_holds(cx, default_queue, Some(key), rule.when.as_ref()));
-    let Some(action) = rule.and_then(|rule| config_document::action(&rule.action)).cloned() else {
+    let Some(action) = number_rule_action(cx, key, number, Some(default_queue)) else {
         return false;
     };
     queues::execute_action(cx, key, arrival(ReleaseReason::Overflow), &action);
     true
+}
+
+/// Returns the action of the DID's first matching rule.
+fn number_rule_action(
+    cx: &mut Context,
+    key: CallKey,
+    number: &Name,
+    queue: Option<QueueKey>,
+) -> Option<Action> {
+    let rules = &cx.numbers[number].policy.first;
+    let list = format_args!("the number's rule");
+    let (action, notices) = queues::first_matching_rule(cx, queue, key, rules, list);
+    cx.calls.add_notices(key, notices);
+    action
 }
 
 /// Routes a call to the DID's IVR flow. The settings for this caller and the DID's rules take
@@ -280,16 +290,9 @@ fn route_to_flow(cx: &mut Context<Parts>, key: CallKey, number: &Name) {
         Some(refuse) => Some(Action::HangUp(refuse.clone())),
         None => Some(Action::MoveTo(caller.queue.clone())).filter(|_| !caller.queue.is_empty()),
     });
-    let rule = || {
-        let rule = policy
-            .first
-            .iter()
-            .find(|rule| queues::step_condition_holds(cx, key, rule.when.as_ref()))?;
-        config_document::action(&rule.action).cloned()
-    };
 
     let cause = if own.is_some() { RefusalCause::BlockedCaller } else { RefusalCause::RoutingRule };
-    let action = own.or_else(rule);
+    let action = own.or_else(|| number_rule_action(cx, key, number, None));
     if matches!(action, Some(Action::HangUp(_))) {
         calls::report_refusal(cx, key, cause);
     }

@@ -52,6 +52,20 @@ pub(crate) struct FlowExecution {
     pub(crate) bot: Option<Box<VoiceBotStream>>,
     /// The state of speech recognition, once a step that accepts speech has asked its question.
     pub(crate) speech: Option<Box<SpeechInput>>,
+    /// The steps that wait for a sub-flow to return, outermost first.
+    pub(crate) callers: Vec<CallingStep>,
+    /// The time at which the latest sub-flow began.
+    pub(crate) called_at: Timestamp,
+    /// The number of sub-flows that began at that time.
+    pub(crate) instant_calls: u16,
+}
+
+/// A step that has called a sub-flow. Its fields mean the same as in [`FlowExecution`].
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct CallingStep {
+    pub(crate) flow: Name,
+    pub(crate) step: u16,
+    pub(crate) retired_flow: u64,
 }
 
 /// The event that the current flow step waits for. The discriminants are stored in snapshots.
@@ -284,6 +298,12 @@ impl CallStore {
             if attributes.value(&name).is_none() {
                 attributes.set_variable(&name, &value, false);
             }
+        }
+    }
+
+    pub(crate) fn add_notices(&mut self, key: CallKey, notices: impl IntoIterator<Item = String>) {
+        for notice in notices {
+            self[key].attributes.get_or_insert_default().add_notice(&notice);
         }
     }
 

@@ -6,8 +6,8 @@ use core_types::v1::hear_audio::VoiceBotStream;
 use core_types::v1::{Flow, Question, RequiredSkill, StepRecord, SurveyAnswer};
 
 use super::{
-    CallAttributes, Confirmation, DialogueContext, FlowExecution, FlowVariable, IvrStepStage,
-    MaskedSecret, SpeechInput, SpokenAnswer,
+    CallAttributes, CallingStep, Confirmation, DialogueContext, FlowExecution, FlowVariable,
+    IvrStepStage, MaskedSecret, SpeechInput, SpokenAnswer,
 };
 use crate::config_document::{self, Document};
 use crate::dtmf_rules::PreviousAnswer;
@@ -30,6 +30,9 @@ stored! {
         retired_flow: uint64 = 22,
         is_typed_ahead: bool = 24,
         speech: optional message<SavedSpeechInput> = 25, // Since cluster version 14.
+        callers: repeated message<SavedCallingStep> = 990, // Since cluster version 16.
+        called_at: uint64 = 991 as time, // Since cluster version 16.
+        instant_calls: uint32 = 992, // Since cluster version 16.
     }
     save(row) {
         jumped_at: uint64 = 9 as time => row.jumps.0,
@@ -40,6 +43,14 @@ stored! {
     restore(saved) {
         jumps: (saved.jumped_at, saved.jumps as u16),
         repeat: saved.repeat.map(|flow| Arc::new(Document::Flow(flow))),
+    }
+}
+
+stored! {
+    CallingStep as SavedCallingStep {
+        flow: string = 1,
+        step: uint32 = 2,
+        retired_flow: uint64 = 3,
     }
 }
 

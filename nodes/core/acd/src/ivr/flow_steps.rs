@@ -1,9 +1,13 @@
 //! Executes one step of an IVR flow, or the action that a step has chosen.
 
+use std::sync::Arc;
+
 use cluster_version::Feature;
 use core_types::v1::flow_step::Kind as ActionKind;
 use core_types::v1::{FlowStep, Question, RecordingAction, Speech, StepRecord};
+use expressions::Error;
 
+use super::computed_steps::{apply_set_step, resolve_action, split_branch};
 use super::dtmf_input::handle_question_digit;
 use super::http_lookups::start_lookup;
 use super::prompt_playback::play_speech;
@@ -12,6 +16,7 @@ use super::sms_steps::request_sms;
 use super::speech_input::{accepts_speech, ask_for_speech};
 use super::spoken_variables::fall_back_if_unspeakable;
 use super::steps;
+use super::sub_flows::{call_sub_flow, calling_steps};
 use super::type_ahead::{discard_unwanted_type_ahead, note_lookup, requeue_type_ahead};
 use super::voice_bots::connect_bot;
 use super::{
@@ -19,7 +24,7 @@ use super::{
 };
 use crate::call_store::{DesiredLegState, TransferKind};
 use crate::calls::{self, CallHooks};
-use crate::config_document::{Action, Target, action};
+use crate::config_document::{Action, Document, Target};
 use crate::context::Context;
 use crate::queues::{self, RoutingActionContext};
 use crate::slab_table::CallKey;
@@ -32,7 +37,7 @@ pub(super) const INSTANT_JUMPS_MAX: u16 = 20;
 /// The maximum number of IVR steps that are listed in a call's CDR.
 pub const RECORDED_STEPS_MAX: usize = 100;
 
-/// An IVR step index beyond the end of any flow. Jumping to it ends the flow.
+/// An IVR step index beyond the end of any flow. Jumping to it ends the flow, or returns from a sub-flow.
 const STEP_END: u16 = u16::MAX - 1;
 
 /// Executes one step. Returns true if the flow now has to wait.
@@ -83,7 +88,20 @@ pub(super) fn execute_step(cx: &mut Context<impl IvrHooks>, key: CallKey, step: 
             record_step(cx, key);
             request_sms(cx, key, sms);
         }
-        Some(ActionKind::Set(set)) => cx.calls.apply_set_step(key, set),
+        Some(ActionKind::Split(split)) => {
+            record_step(cx, key);
+            let call = cx.calls[key].id();
+            let execution = cx.calls.execution_mut(key);
+            let branch = split_branch(split, call, &execution.flow, execution.step.into());
+            follow_branch(cx, key, branch);
+            return false;
+        }
+        Some(ActionKind::Set(set)) => {
+            if let Err(error) = apply_set_step(cx, key, set) {
+                fail_step(cx, key, &error);
+                return false;
+            }
+        }
         Some(ActionKind::Act(_)) | None => {}
     }
 
@@ -131,13 +149,25 @@ pub(super) fn follow_branch(
 pub(super) fn execute_flow_action(cx: &mut Context<impl IvrHooks>, key: CallKey, action: &Action) {
     cx.calls.disconnect_bot(key);
     cx.calls.end_speech_input(key);
-    if detect_loop(cx, key) {
+    if !matches!(action, Action::Call(_) | Action::ReturnToFlow(_)) && detect_loop(cx, key) {
         return end_flow(cx, key);
     }
+    let action = match resolve_action(cx, key, action) {
+        Ok(action) => action,
+        Err(error) => return fail_step(cx, key, &error),
+    };
+    let action = &*action;
 
     // These actions keep the call in this flow, so its type-ahead stays where it is.
     match action {
         Action::Jump(label) => return jump(cx, key, label),
+        Action::Call(flow) => {
+            return call_sub_flow(cx, key, flow).unwrap_or_else(|error| fail_step(cx, key, &error));
+        }
+        Action::ReturnToFlow(_) => {
+            cx.calls.next_step(key);
+            return cx.calls.execution_mut(key).step = STEP_END;
+        }
         Action::Recording(action) => {
             let action = RecordingAction::try_from(*action).unwrap_or_default();
             IvrHooks::execute_recording_action(cx, key, action);
@@ -235,10 +265,26 @@ fn detect_loop(cx: &mut Context, key: CallKey) -> bool {
     jumps.1 > INSTANT_JUMPS_MAX
 }
 
-/// Handles a failed IVR step: runs the `otherwise` action of a `say`, `ask` or voice bot step
-/// once, or else advances to the next step.
+/// Notes in the call's record that an expression or a sub-flow has failed, and takes the step's fallback.
+pub(super) fn fail_step(cx: &mut Context<impl IvrHooks>, key: CallKey, error: &Error) {
+    let execution = cx.calls.execution_mut(key);
+    let notice =
+        format!("flow {}: step {} failed: {error}", execution.flow, u32::from(execution.step) + 1);
+    cx.calls.add_notices(key, [notice]);
+    record_step(cx, key);
+
+    let otherwise = untried_fallback(cx, key, |_| true);
+    run_fallback(cx, key, otherwise);
+}
+
+/// Handles a failed IVR step: runs its `otherwise` action once, or else advances to the next step.
 pub(super) fn take_fallback(cx: &mut Context<impl IvrHooks>, key: CallKey) {
-    match fallback_action(cx, key) {
+    let otherwise = fallback_action(cx, key);
+    run_fallback(cx, key, otherwise);
+}
+
+fn run_fallback(cx: &mut Context<impl IvrHooks>, key: CallKey, otherwise: Option<Action>) {
+    match otherwise {
         Some(otherwise) => {
             cx.calls.execution_mut(key).tries = TRIES_EXHAUSTED;
             execute_flow_action(cx, key, &otherwise);
@@ -247,20 +293,21 @@ pub(super) fn take_fallback(cx: &mut Context<impl IvrHooks>, key: CallKey) {
     }
 }
 
+/// Returns what follows if a destination does not take the call. A lookup has no destination except its
+/// `otherwise` action, which is the one that has failed.
 fn fallback_action(cx: &Context<impl HasIvr>, key: CallKey) -> Option<Action> {
+    untried_fallback(cx, key, |step| !matches!(step.kind, Some(ActionKind::LookUp(_))))
+}
+
+fn untried_fallback(
+    cx: &Context<impl HasIvr>,
+    key: CallKey,
+    applies: fn(&FlowStep) -> bool,
+) -> Option<Action> {
     let flow = flow_of(cx, key)?;
-    let was_tried = cx.calls[key]
-        .execution
-        .as_deref()
-        .is_none_or(|execution| execution.tries == TRIES_EXHAUSTED);
-    let step = cx.calls.current_step(&flow, key)?;
-    let otherwise = match step.kind.as_ref()? {
-        ActionKind::Say(_) if !was_tried => &step.otherwise,
-        ActionKind::Ask(question) if !was_tried => &question.otherwise,
-        ActionKind::Robot(bot) if !was_tried => &bot.otherwise,
-        _ => return None,
-    };
-    action(otherwise).cloned()
+    let is_untried = cx.calls[key].execution.as_deref()?.tries != TRIES_EXHAUSTED;
+    let step = cx.calls.current_step(&flow, key).filter(|step| is_untried && applies(step))?;
+    step.fallback()?.kind.clone()
 }
 
 /// Returns true if the flow has a next step or an `otherwise` action to use if the current step
@@ -272,7 +319,12 @@ fn has_fallback(cx: &Context<impl HasIvr>, key: CallKey) -> bool {
         .map(|execution| usize::from(execution.step.wrapping_add(1)));
     let flow = flow_of(cx, key);
     let steps = flow.as_deref().and_then(steps).unwrap_or_default();
-    next.is_some_and(|next| next < steps.len()) || fallback_action(cx, key).is_some()
+    let has_later_step = |(flow, step): &(Arc<Document>, usize)| {
+        super::steps(flow).is_some_and(|it| step + 1 < it.len())
+    };
+    next.is_some_and(|next| next < steps.len())
+        || fallback_action(cx, key).is_some()
+        || calling_steps(cx, key).iter().any(has_later_step)
 }
 
 /// Adds the current IVR step to the list of steps in the call's CDR.

@@ -58,12 +58,16 @@ impl IvrStore {
         }
         let mut used = BTreeSet::new();
         for call in calls.keys() {
-            let Some(execution) = calls[call].execution.as_deref() else { continue };
-            if execution.retired_flow != 0 {
-                used.insert(execution.retired_flow);
-            } else if let Some(key) = keys.get(&*execution.flow) {
-                calls.execution_mut(call).retired_flow = *key;
-                used.insert(*key);
+            if calls[call].execution.is_none() {
+                continue;
+            }
+            let execution = calls.execution_mut(call);
+            let callers = execution.callers.iter_mut().map(|it| (&it.flow, &mut it.retired_flow));
+            for (flow, retired) in callers.chain([(&execution.flow, &mut execution.retired_flow)]) {
+                if *retired == 0 {
+                    *retired = keys.get(&**flow).copied().unwrap_or(0);
+                }
+                used.insert(*retired);
             }
         }
         self.retired_flows.retain(|key, _| used.contains(key));

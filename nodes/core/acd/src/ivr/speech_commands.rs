@@ -1,11 +1,15 @@
 //! Executes the commands that a caller can give at any question that listens: "agent" and "repeat".
 
+use std::borrow::Cow;
+
 use core_types::v1::{Question, SpeechCommand};
 
+use super::computed_steps::resolve_action;
 use super::dtmf_input::handle_invalid_input;
 use super::flow_lookahead::{fallback_destination, is_destination};
 use super::flow_steps::execute_flow_action;
 use super::speech_input::reject_utterance;
+use super::sub_flows::{calling_steps, unwind_to};
 use super::{IvrHooks, end_flow, flow_of};
 use crate::config_document::{self, Action, action};
 use crate::context::Context;
@@ -41,6 +45,13 @@ fn request_agent(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Quest
     if let Some(action) = flow.and_then(|flow| action(&flow.agent_request)) {
         return execute_flow_action(cx, key, action);
     }
+    // A sub-flow inherits the action of the nearest calling flow, whose labels it may name.
+    for (depth, (flow, _)) in calling_steps(cx, key).iter().enumerate().rev() {
+        if let Some(action) = config_document::flow(flow).and_then(|it| action(&it.agent_request)) {
+            unwind_to(cx, key, depth);
+            return execute_flow_action(cx, key, action);
+        }
+    }
     if cx.calls.is_queued(key) {
         // The caller is already waiting for an agent, and only wants no more questions.
         return end_flow(cx, key);
@@ -48,7 +59,8 @@ fn request_agent(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Quest
 
     let operator = question.keys.iter().find(|option| option.key == OPERATOR_KEY);
     let operator = operator.and_then(|option| action(&option.action));
-    let operator = operator.filter(|action| is_destination(action)).cloned();
+    let operator = operator.and_then(|action| resolve_action(cx, key, action).ok());
+    let operator = operator.filter(|action| is_destination(action)).map(Cow::into_owned);
     let destination = operator.or_else(|| fallback_destination(cx, key));
     match destination.or_else(|| first_queue(question)) {
         Some(action) => execute_flow_action(cx, key, &action),

@@ -301,7 +301,8 @@ fn spoken_question<'a>(
     call: &Call,
 ) -> Option<&'a Question> {
     let execution = call.execution.as_deref().filter(|execution| execution.repeat.is_none())?;
-    let flow = flow_definition(ivr, documents, execution).filter(|_| call.is_in_flow())?;
+    let flow = flow_definition(ivr, documents, &execution.flow, execution.retired_flow)
+        .filter(|_| call.is_in_flow())?;
     match steps(flow)?.get(usize::from(execution.step))?.kind.as_ref()? {
         ActionKind::Ask(question) if accepts_speech(question) => Some(question),
         _ => None,

@@ -121,7 +121,7 @@ fn current_bot_step<'a>(
     call: &Call,
 ) -> Option<&'a VoiceBotStep> {
     let execution = call.execution.as_deref()?;
-    let flow = flow_definition(ivr, documents, execution)?;
+    let flow = flow_definition(ivr, documents, &execution.flow, execution.retired_flow)?;
     match super::steps(flow)?.get(usize::from(execution.step))?.kind.as_ref()? {
         ActionKind::Robot(bot) => Some(bot),
         _ => None,

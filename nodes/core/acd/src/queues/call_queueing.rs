@@ -8,15 +8,16 @@ use router::{
 
 use super::call_distribution::offer_call;
 use super::callbacks::inherit_callback;
+use super::skilled_staff::own_skills;
 use super::wait_estimate::schedule_wait_sample;
-use super::{condition_holds, execute_action, update_caller_audio};
+use super::{condition_holds, execute_action, first_matching_rule, update_caller_audio};
 use crate::call_store::{CallState, QueueEntry, ReleaseReason};
 use crate::calls::{self, CallHooks};
 use crate::commands::{CommandAccepted, CommandRejection, CommandReply, invalid, wrong_state};
 use crate::config_document::{self, Action};
 use crate::context::Context;
 use crate::queues::routing_actions::RoutingActionContext;
-use crate::router_state::{VOICE, resolve_skills};
+use crate::router_state::VOICE;
 use crate::slab_table::{CallKey, QueueKey};
 use crate::{CallId, Timestamp, caller_details, statistics, waiting_calls};
 
@@ -48,11 +49,14 @@ pub(super) fn enter_queue_redirected(
         u64::from(!row.open && Feature::OutOfHoursCounter.is_enabled(cx.cluster_version));
 
     let row = &cx.router[queue];
-    let (action, release) = if row.open {
-        (join_action(cx, key, queue).cloned(), ReleaseReason::Overflow)
+    let ((action, notices), release) = if row.open {
+        let rules = &row.policy.document.join;
+        let list = format_args!("queue {}: join rule", row.name());
+        (first_matching_rule(cx, Some(queue), key, rules, list), ReleaseReason::Overflow)
     } else {
-        (Some(row.policy.closed_action()), ReleaseReason::Closed)
+        ((Some(row.policy.closed_action()), Vec::new()), ReleaseReason::Closed)
     };
+    cx.calls.add_notices(key, notices);
 
     // Remember which schedule closed the queue, unless a manual closure did.
     if !row.open
@@ -253,10 +257,7 @@ fn requirements_of(cx: &mut Context, key: CallKey, queue: QueueKey) -> Requireme
 
     let mut all = cx.router[queue].policy.skills.clone();
     if number.is_some() || !from_flow.is_empty() {
-        let own = number.map(|row| resolve_skills(skills, &row.policy.skills)).unwrap_or_default();
-        let own = merge_requirements(&own, language.map(|skill| (skill, 1)).as_slice());
-        all =
-            merge_requirements(&merge_requirements(&resolve_skills(skills, from_flow), &own), &all);
+        all = merge_requirements(&own_skills(cx, key), &all);
     }
 
     let requirements = cx.router.requirements_id(&all);

@@ -5,9 +5,10 @@ use cluster_version::Feature;
 use core_types::v1::SegmentKind;
 use router::TIERS;
 
+use super::begin_callback;
 use super::call_queueing::{enter_queue_redirected, join_queue, move_to_queue, reprioritise};
 use super::callbacks::callback_refusal;
-use super::{begin_callback, condition_holds};
+use super::routing_conditions::{check_condition, leaving_calls};
 use crate::call_store::{CallState, ReleaseReason, SegmentResult, TransferKind};
 use crate::calls::{self, CallHooks};
 use crate::config_document::{self, Action, AnswerMode, HangUp};
@@ -38,7 +39,13 @@ pub(crate) fn run_overflow_step(cx: &mut Context<impl CallHooks>, key: CallKey) 
     let joined = entry.joined_at;
     let mut steps = cx.router[queue].policy.document.overflow.iter().skip(index.into());
     let Some(step) = steps.next() else { return cx.calls.schedule_overflow_step(key, index, None) };
-    if !condition_holds(cx, queue, Some(key), step.when.as_ref()) {
+    let holds = check_condition(cx, Some(queue), Some(key), step.when.as_ref());
+    if holds != Ok(true) {
+        let name = cx.router[queue].name();
+        let notice = holds
+            .err()
+            .map(|it| format!("queue {name}: overflow rule {} is held up: {it}", index + 1));
+        cx.calls.add_notices(key, notice);
         let next_at = cx.now + u64::from(CONDITION_RECHECK_SECONDS) * 1000;
         return cx.calls.schedule_overflow_step(key, index, Some(next_at));
     }
@@ -156,11 +163,14 @@ fn execute_queued_action(cx: &mut Context<impl CallHooks>, key: CallKey, action:
         // Nothing is left to do for these actions:
         // - `execute_action` has already handled `Forward` and `HangUp`.
         // - `Go` is replaced by another action when the configuration is loaded.
-        // - `Jump` and `Recording` apply only to IVR flows.
+        // - The others apply only to IVR flows.
         Action::Forward(_)
         | Action::HangUp(_)
         | Action::Go(_)
         | Action::Jump(_)
+        | Action::Call(_)
+        | Action::ReturnToFlow(_)
+        | Action::Computed(_)
         | Action::Recording(_) => {}
         Action::CallBack(name) => {
             execute_queued_action(cx, key, &Action::MoveTo(name.clone()));
@@ -226,16 +236,15 @@ fn disconnect_caller(
 /// is true. The rule's action runs for every waiting call.
 pub(super) fn apply_leave_rule(cx: &mut Context<impl CallHooks>, key: QueueKey) {
     let Some((when, action)) = cx.router[key].policy.leave_rule() else { return };
-    if !condition_holds(cx, key, None, when) {
-        return;
-    }
+    let Some(leaves) = leaving_calls(cx, key, when) else { return };
     let action = action.clone();
     for (_, call) in cx.router[key].items_in_order() {
         // Skip a call that no longer exists. Handling an earlier call in this loop can end
         // another call from the same caller.
         let Some(row) = cx.calls.get(call) else { continue };
-        let primary = row.active_queue_entry().is_some_and(|entry| entry.queue == key);
-        if primary && row.state == CallState::Waiting {
+        let entry = row.active_queue_entry().filter(|entry| entry.queue == key);
+        if entry.is_some_and(|entry| leaves(entry.requirements)) && row.state == CallState::Waiting
+        {
             execute_action(cx, call, RoutingActionContext::Queued, &action);
         }
     }

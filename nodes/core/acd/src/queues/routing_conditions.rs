@@ -1,36 +1,140 @@
 //! Evaluates the conditions of routing rules, overflow steps and IVR flow steps.
 
+use std::collections::BTreeMap;
+use std::fmt;
+
+use cluster_version::Feature;
 use core_types::number_spellings;
 use core_types::v1::Condition;
-use router::AgentAvailability;
+use expressions::{Error, Value};
+use router::{AgentAvailability, AvailabilityCounts, RequirementsId, SkillLevel};
 
+use super::expression_facts::evaluate;
+use super::skilled_staff::counted_skills;
 use super::wait_estimate::estimate_uncalibrated;
 use crate::call_store::Call;
 use crate::caller_details;
 use crate::caller_id_lookup::FORWARDED_FROM;
-use crate::config_document::AgentStateSet;
+use crate::config_document::{self, Action, AgentStateSet, JoinRule};
 use crate::context::Context;
-use crate::router_state::Queue;
 use crate::slab_table::{CallKey, QueueKey};
 
-/// Returns true if a condition holds for the queue and, if one is given, for the call.
+/// Returns true if a condition holds for the queue and, if one is given, for the call. An expression that
+/// fails does not hold.
 pub(crate) fn condition_holds(
     cx: &Context,
     key: QueueKey,
     call: Option<CallKey>,
     when: Option<&Condition>,
 ) -> bool {
-    let Some(when) = when else { return true };
-    let tested = cx.router.queues().find(&when.queue).unwrap_or(key);
-    load_condition_holds(cx, tested, when)
+    check_condition(cx, Some(key), call, when).unwrap_or(false)
+}
+
+/// Works like [`condition_holds`] for a step of an IVR flow, whose call may be in no queue.
+pub(crate) fn step_condition_holds(cx: &Context, key: CallKey, when: Option<&Condition>) -> bool {
+    check_step_condition(cx, key, when).unwrap_or(false)
+}
+
+pub(crate) fn check_step_condition(
+    cx: &Context,
+    key: CallKey,
+    when: Option<&Condition>,
+) -> Result<bool, Error> {
+    let own_queue = when.and_then(|_| cx.calls[key].active_queue_entry()).map(|entry| entry.queue);
+    check_condition(cx, own_queue, Some(key), when)
+}
+
+/// Returns the action of the first rule whose condition holds, and a notice for each earlier rule whose
+/// expression has failed. `list` names the rules in such a notice.
+pub(crate) fn first_matching_rule(
+    cx: &Context,
+    queue: Option<QueueKey>,
+    key: CallKey,
+    rules: &[JoinRule],
+    list: fmt::Arguments<'_>,
+) -> (Option<Action>, Vec<String>) {
+    let mut notices = Vec::new();
+    for (number, rule) in (1..).zip(rules) {
+        match check_condition(cx, queue, Some(key), rule.when.as_ref()) {
+            Ok(true) => return (config_document::action(&rule.action).cloned(), notices),
+            Ok(false) => {}
+            Err(error) => notices.push(format!("{list} {number} was skipped: {error}")),
+        }
+    }
+    (None, notices)
+}
+
+/// Evaluates a condition. `queue` is the one whose load it tests, unless it names another.
+pub(super) fn check_condition(
+    cx: &Context,
+    queue: Option<QueueKey>,
+    call: Option<CallKey>,
+    when: Option<&Condition>,
+) -> Result<bool, Error> {
+    let Some(when) = when else { return Ok(true) };
+    let load_holds = |tested| {
+        let skills =
+            if counts_agents(when) { counted_skills(cx, call, tested) } else { Vec::new() };
+        load_condition_holds(cx, tested, when, &skills)
+    };
+    let others_hold = cx.router.queues().find(&when.queue).or(queue).is_none_or(load_holds)
         && call.map_or_else(
             || holds_without_call(cx, when),
             |call| call_condition_holds(cx, call, when),
-        )
+        );
+    Ok(others_hold && expression_holds(cx, call, when)?)
 }
 
-/// Evaluates the parts of a condition that concern a queue's load and staffing.
-fn load_condition_holds(cx: &Context, key: QueueKey, when: &Condition) -> bool {
+/// Evaluates the condition of a `leave` rule. Its staffing test counts for each waiting call the agents
+/// who have that call's skills. Returns `None` if no call leaves.
+pub(super) fn leaving_calls(
+    cx: &Context,
+    key: QueueKey,
+    when: Option<&Condition>,
+) -> Option<impl Fn(RequirementsId) -> bool + use<>> {
+    let tests_own_agents = |when: &&Condition| {
+        Feature::SkilledStaffing.is_enabled(cx.cluster_version)
+            && counts_agents(when)
+            && cx.router.queues().find(&when.queue).is_none_or(|tested| tested == key)
+    };
+    let mut by_skills = BTreeMap::new();
+    if let Some(when) = when.filter(tests_own_agents) {
+        let others_hold =
+            holds_without_call(cx, when) && expression_holds(cx, None, when) == Ok(true);
+        for required in cx.router[key].waiting_requirements() {
+            let skills = cx.router.skills().levels(required);
+            by_skills.insert(required, others_hold && load_condition_holds(cx, key, when, skills));
+        }
+    }
+
+    let in_general = condition_holds(cx, key, None, when);
+    (in_general || by_skills.values().any(|leaves| *leaves))
+        .then_some(move |required| by_skills.get(&required).copied().unwrap_or(in_general))
+}
+
+fn expression_holds(cx: &Context, call: Option<CallKey>, when: &Condition) -> Result<bool, Error> {
+    if when.expr.is_empty() {
+        return Ok(true);
+    }
+    match evaluate(cx, call, &when.expr)? {
+        Value::Boolean(holds) => Ok(holds),
+        Value::Integer(_) | Value::Decimal(_) | Value::Text(_) => {
+            Err(Error::new("the result is not a boolean"))
+        }
+    }
+}
+
+fn counts_agents(when: &Condition) -> bool {
+    when.nobody.is_some() || when.waiting_per_agent_over_percent > 0
+}
+
+/// Evaluates the parts of a condition that concern a queue's load, and its agents who have `skills`.
+fn load_condition_holds(
+    cx: &Context,
+    key: QueueKey,
+    when: &Condition,
+    skills: &[SkillLevel],
+) -> bool {
     let queue = &cx.router[key];
     let waiting = queue.queued_count() as u64;
     if when.waiting_over > 0 && waiting <= u64::from(when.waiting_over) {
@@ -46,13 +150,13 @@ fn load_condition_holds(cx: &Context, key: QueueKey, when: &Condition) -> bool {
             return false;
         }
     }
-    if when.waiting_per_agent_over_percent > 0 {
-        let agents: u32 = queue.logged_in();
-        if waiting * 100 <= u64::from(when.waiting_per_agent_over_percent) * u64::from(agents) {
-            return false;
-        }
+
+    let agents = cx.router.count_members(key, skills);
+    let per_agent = u64::from(when.waiting_per_agent_over_percent);
+    if per_agent > 0 && waiting * 100 <= per_agent * u64::from(agents.logged_in()) {
+        return false;
     }
-    !when.nobody.is_some_and(|staff| has_matching_agent(queue, staff))
+    !when.nobody.is_some_and(|staff| has_matching_agent(&agents, staff))
 }
 
 /// Evaluates the parts of a condition that concern the caller, flow variables and opening hours.
@@ -113,7 +217,7 @@ pub(crate) fn matches_pattern(value: &str, pattern: &str) -> bool {
     pattern.strip_suffix('*').map_or(value == pattern, |prefix| value.starts_with(prefix))
 }
 
-fn has_matching_agent(queue: &Queue, staff: AgentStateSet) -> bool {
+fn has_matching_agent(agents: &AvailabilityCounts, staff: AgentStateSet) -> bool {
     let tested = [
         (staff.ready, AgentAvailability::Ready),
         (staff.not_ready, AgentAvailability::NotReady),
@@ -122,14 +226,5 @@ fn has_matching_agent(queue: &Queue, staff: AgentStateSet) -> bool {
         (staff.talking, AgentAvailability::Handling),
         (staff.unreachable, AgentAvailability::Unreachable),
     ];
-    tested.into_iter().any(|(counts, availability)| counts && queue.count(availability) > 0)
-}
-
-/// Returns true if a step's condition holds for the call.
-pub(crate) fn step_condition_holds(cx: &Context, key: CallKey, when: Option<&Condition>) -> bool {
-    let Some(when) = when else { return true };
-    let own_queue = cx.calls[key].active_queue_entry().map(|entry| entry.queue);
-    let queue = cx.router.queues().find(&when.queue).or(own_queue);
-    queue.is_none_or(|queue| load_condition_holds(cx, queue, when))
-        && call_condition_holds(cx, key, when)
+    tested.into_iter().any(|(counts, availability)| counts && agents.of(availability) > 0)
 }

@@ -7,6 +7,7 @@ mod command_generator;
 mod config_generator;
 mod consultation_scenarios;
 mod conversation_scenarios;
+mod expression_generator;
 mod monitoring_scenarios;
 mod recorded_calls;
 mod spoken_answers;

@@ -19,8 +19,8 @@ export const IVR_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Проигрывает аудиоролики и озвучивает переменные. Клавиша прерывает их, только если её принимает последующий запрос ввода.',
   ],
   'flow-step.otherwise': [
-    'Gilt, wenn eine Variable nicht vorgelesen werden kann. Ohne Angabe entfällt ein fehlender Wert, bei einem ungültigen oder mehrdeutigen der ganze Schritt.',
-    'Действует, если переменную нельзя озвучить. Если пусто, отсутствующее значение пропускается, а при неверном или неоднозначном — весь шаг.',
+    'Gilt, wenn ein Ausdruck kein Ergebnis hat, das Ziel den Anruf nicht annimmt oder eine Variable nicht vorgelesen werden kann. Ohne Angabe entfällt der Schritt.',
+    'Действует, если у выражения нет результата, адресат не принял звонок или переменную нельзя озвучить. Если пусто, шаг пропускается.',
   ],
   'flow-step.ask': ['Spielt Ansagen ab und wartet dann auf eine Tasteneingabe.', 'Проигрывает аудиоролики, затем ждёт ввода с клавиатуры.'],
   'flow-step.wait': [

@@ -227,6 +227,8 @@ export const QUEUE_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Beendet den Anruf und ruft zurück, sobald der Anrufer in dieser Warteschlange an der Reihe ist.',
     'Завершает звонок и перезванивает абоненту, когда подойдёт его место в этой очереди.',
   ],
+  'actions.call': ['Führt diesen Ablauf aus. Danach folgt der nächste Schritt.', 'Выполняет этот сценарий. Затем выполняется следующий шаг.'],
+  'actions.return': ['Kehrt zum aufrufenden Ablauf zurück.', 'Возвращается в вызвавший сценарий.'],
   'actions.jump': ['Springt zum Schritt mit dieser Sprungmarke im selben Ablauf.', 'Переходит к шагу с этой меткой в том же сценарии.'],
   'actions.recording': [
     'Startet oder beendet die Aufzeichnung oder vermerkt einen Widerspruch. Danach folgt der nächste Schritt.',

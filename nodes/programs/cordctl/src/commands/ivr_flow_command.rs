@@ -479,7 +479,16 @@ fn tree(flow: &Steps) -> Vec<FlowTreeLine> {
             act.as_ref().map(|act| format!("otherwise {}", describe_action(act)))
         };
         let branches = match &step.kind {
-            Some(flow_step::Kind::Say(_)) => otherwise(&step.otherwise).into_iter().collect(),
+            Some(flow_step::Kind::Split(split)) => {
+                let branches = split.branches.iter().filter_map(|branch| {
+                    Some(format!(
+                        "{}% {}",
+                        branch.percent,
+                        describe_action(branch.action.as_ref()?)
+                    ))
+                });
+                branches.chain(otherwise(&step.otherwise)).collect()
+            }
             Some(flow_step::Kind::Ask(ask)) => describe_inputs(ask),
             Some(flow_step::Kind::LookUp(request)) => {
                 otherwise(&request.otherwise).into_iter().collect()
@@ -490,7 +499,7 @@ fn tree(flow: &Steps) -> Vec<FlowTreeLine> {
                 });
                 known.chain(otherwise(&bot.otherwise)).collect()
             }
-            _ => Vec::new(),
+            _ => otherwise(&step.otherwise).into_iter().collect(),
         };
         tree.extend(branches.into_iter().map(|text| FlowTreeLine { depth: 1, text }));
     }
@@ -516,6 +525,7 @@ fn describe_step(step: &FlowStep) -> String {
         Some(flow_step::Kind::Act(act)) => describe_action(act),
         Some(flow_step::Kind::WaitSeconds(seconds)) => format!("wait {seconds}s"),
         Some(flow_step::Kind::Set(_)) => "set variables".to_owned(),
+        Some(flow_step::Kind::Split(_)) => "percentage split".to_owned(),
         Some(flow_step::Kind::LookUp(request)) => format!("HTTP lookup {}", request.url),
         Some(flow_step::Kind::Robot(bot)) => format!("voice bot {}", bot.url),
         Some(flow_step::Kind::Sms(sms)) => format!("send SMS {}", sms.template),
@@ -578,7 +588,10 @@ fn describe_action(act: &Action) -> String {
             Some(target::Kind::Message(of)) => format!("→ voicemail for {}{}", of.queue, of.agent),
             None => String::new(),
         },
+        Some(action::Kind::Computed(it)) => format!("→ {} <{}>", it.kind().word(), it.expr),
         Some(action::Kind::Jump(label)) => format!("→ {label}"),
+        Some(action::Kind::Call(flow)) => format!("call flow {flow}"),
+        Some(action::Kind::ReturnToFlow(_)) => "return".to_owned(),
         Some(action::Kind::CallBack(queue)) => format!("→ callback from queue {queue}"),
         Some(action::Kind::Recording(action)) => {
             let action = proto::v1::RecordingAction::try_from(*action).unwrap_or_default();

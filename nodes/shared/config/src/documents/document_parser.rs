@@ -137,6 +137,7 @@ fn parse_kind(
             Kind::Destination(super::destinations::parse_destination(name, fields, diagnostics))
         }
 
+        "Table" => Kind::Table(super::tables::parse_table(name, fields, diagnostics)),
         "Unit" => Kind::UnitItself(super::business_units::parse_unit(name, fields, diagnostics)),
         "Role" => Kind::Role(super::business_units::parse_role(name, fields, diagnostics)),
         "RoutingProfile" => {

@@ -4,27 +4,26 @@ mod dtmf_input_step;
 mod http_lookup_step;
 mod ivr_flow_printer;
 mod ivr_step_reachability;
+mod set_step;
 mod slot_step;
 mod speech_intents;
 mod speech_menu_settings;
+mod split_step;
 mod voice_bot_step;
 
 use api_types::v1::{
-    Action, CallVariable, Condition, Flow, FlowSet, FlowStep, RequiredSkill, action,
-    flow_step::Kind as ActionKind,
+    Action, ComputedTargetKind, Condition, Document, Flow, FlowStep, action, document,
+    flow_step::Kind as ActionKind, target,
 };
+use cluster_version::Feature;
 
-use super::{
-    audio_prompt_yaml::{parse_language, parse_speech},
-    routing_rules::{self, parse_skill_levels},
-    sms,
-};
+use super::{audio_prompt_yaml::parse_speech, routing_rules, sms};
 use crate::limits;
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
     yaml_field_reader::YamlFieldReader,
     yaml_tree::{YamlNode, YamlValue},
-    yaml_value_readers::{read_entries, read_items, read_text},
+    yaml_value_readers::read_items,
 };
 
 pub(crate) use self::{
@@ -33,7 +32,7 @@ pub(crate) use self::{
 };
 
 /// The routing actions that an IVR step may use.
-pub(crate) const FLOW_ACTIONS: [&str; 11] = [
+pub(crate) const FLOW_ACTIONS: [&str; 13] = [
     "queue",
     "agent",
     "number",
@@ -45,13 +44,16 @@ pub(crate) const FLOW_ACTIONS: [&str; 11] = [
     "hang-up",
     "recording",
     "do-not-call",
+    "call",
+    "return",
 ];
 /// The key of the action for callers who ask for an agent.
 const AGENT_REQUEST: &str = "agent-request";
 /// The syntax of each kind of IVR step, listed in the error message for an invalid step.
 const STEP_ALLOWED: &str = "{ say: PROMPT }, { ask: PROMPT, keys: ... }, { wait: 10s }, { set: ... }, \
     { http-lookup: URL, keep: ... }, { bot: URL }, { sms: TEMPLATE }, { recording: start }, \
-    a destination such as { queue: NAME }, { jump: LABEL }, do-not-call, hang-up";
+    a destination such as { queue: NAME }, { jump: LABEL }, { call: FLOW }, { split: ... }, \
+    return, do-not-call, hang-up";
 
 pub(crate) fn parse_flow(
     name: String,
@@ -93,6 +95,7 @@ fn parse_step(
         let act = routing_rules::parse_action(node, path, &FLOW_ACTIONS, diagnostics)?;
         return Some(FlowStep { kind: Some(ActionKind::Act(act)), ..FlowStep::default() });
     }
+    let errors = diagnostics.errors.len();
     let mut fields = YamlFieldReader::new(node, path, diagnostics)?;
     let (line, label) = (fields.line(), fields.name("label", diagnostics));
     let when_path = fields.path_of("when");
@@ -103,9 +106,6 @@ fn parse_step(
     let path_of = |field: &str| format!("{path}.{field}");
     if let Some(node) = fields.take("say", diagnostics) {
         step.kind = Some(ActionKind::Say(parse_speech(node, &path_of("say"), diagnostics)));
-        step.otherwise = fields.take("otherwise", diagnostics).and_then(|node| {
-            routing_rules::parse_action(node, &path_of("otherwise"), &FLOW_ACTIONS, diagnostics)
-        });
     } else if fields.has("ask") {
         step.kind =
             Some(ActionKind::Ask(dtmf_input_step::parse_ask_step(&mut fields, diagnostics)));
@@ -122,11 +122,14 @@ fn parse_step(
     {
         step.kind = Some(ActionKind::WaitSeconds(seconds));
     } else if let Some(node) = fields.take("set", diagnostics) {
-        step.kind = parse_set_step(node, &path_of("set"), diagnostics).map(ActionKind::Set);
+        step.kind =
+            set_step::parse_set_step(node, &path_of("set"), diagnostics).map(ActionKind::Set);
+    } else if let Some(node) = fields.take("split", diagnostics) {
+        let split = split_step::parse_split(node, &path_of("split"), diagnostics);
+        step.kind = Some(ActionKind::Split(split));
     } else if FLOW_ACTIONS.iter().any(|action_name| fields.has(action_name)) {
         let act = routing_rules::take_action(&mut fields, &FLOW_ACTIONS, diagnostics)?;
-        let rings = matches!(&act.kind, Some(action::Kind::Go(target)) if routing_rules::rings_a_phone(target));
-        if rings {
+        if rings_a_phone(&act) {
             step.ring_seconds =
                 fields.duration("ring", &limits::RING_SECONDS, diagnostics).unwrap_or_default();
             step.key = fields.boolean("press-a-key", diagnostics);
@@ -141,50 +144,73 @@ fn parse_step(
         );
         return None;
     }
+
+    // An `ask`, `http-lookup` or `bot` step has taken its own.
+    if !matches!(step.kind, Some(ActionKind::Ask(_) | ActionKind::LookUp(_) | ActionKind::Robot(_)))
+    {
+        step.otherwise = fields.take("otherwise", diagnostics).and_then(|node| {
+            routing_rules::parse_action(node, &path_of("otherwise"), &FLOW_ACTIONS, diagnostics)
+        });
+    }
+    if step.otherwise.is_some()
+        && step.kind.is_some()
+        && !can_fail(&step)
+        && diagnostics.errors.len() == errors
+    {
+        let allowed = "only on a step with an expression or a destination; it is not an else branch of `when`";
+        diagnostics.report(
+            line,
+            &path_of("otherwise"),
+            "the step cannot fail, so this has no effect",
+            allowed,
+        );
+    }
     fields.finish(diagnostics);
     Some(step)
 }
 
-fn parse_set_step(
-    node: YamlNode,
-    path: &str,
-    diagnostics: &mut ParseDiagnostics<'_>,
-) -> Option<FlowSet> {
-    let mut fields = YamlFieldReader::new(node, path, diagnostics)?;
-    let mut set = FlowSet {
-        priority: fields.integer("priority", &limits::PRIORITY, diagnostics),
-        boost_seconds: fields
-            .duration("boost", &limits::POSITIVE_DURATION_SECONDS, diagnostics)
-            .unwrap_or_default(),
-        ..FlowSet::default()
-    };
-    if let Some((language, line)) = fields.text("language", diagnostics) {
-        set.language = parse_language(&language, &fields.path_of("language"), line, diagnostics);
-    }
-    let (skills, data) = (fields.path_of("skills"), fields.path_of("data"));
-    if let Some(node) = fields.take("skills", diagnostics) {
-        let levels = parse_skill_levels(node, &skills, &limits::SKILL_LEVEL, diagnostics);
-        set.skills =
-            levels.into_iter().map(|(skill, level)| RequiredSkill { skill, level }).collect();
-        set.skills.sort_by(|one, other| one.skill.cmp(&other.skill));
-    }
-    if let Some(node) = fields.take("data", diagnostics) {
-        for (path, entry) in read_entries(node, &data, limits::CALL_VARIABLES_MAX, diagnostics) {
-            let Some((value, _)) = read_text(entry.node, &path, diagnostics) else { continue };
-            set.data.push(CallVariable { name: entry.key, value });
+fn rings_a_phone(action: &Action) -> bool {
+    match &action.kind {
+        Some(action::Kind::Go(target)) => routing_rules::rings_a_phone(target),
+        Some(action::Kind::Computed(target)) => {
+            matches!(target.kind(), ComputedTargetKind::Agent | ComputedTargetKind::Number)
         }
-        set.data.sort_by(|one, other| one.name.cmp(&other.name));
+        _ => false,
     }
-    if set == FlowSet::default() {
-        diagnostics.report(
-            fields.line(),
-            path,
-            "the IVR flow's `set` step does not set any call attribute",
-            "priority, boost, skills, language, data",
-        );
-    }
-    fields.finish(diagnostics);
-    Some(set)
+}
+
+/// Returns true if a step may take its `otherwise` action.
+fn can_fail(step: &FlowStep) -> bool {
+    let can_be_refused = |action: &Action| match &action.kind {
+        Some(action::Kind::Go(target)) => {
+            !matches!(target.kind, Some(target::Kind::Flow(_) | target::Kind::Message(_)))
+        }
+        kind => matches!(kind, Some(action::Kind::Computed(_) | action::Kind::CallBack(_))),
+    };
+    step.when.as_ref().is_some_and(|when| !when.expr.is_empty())
+        || match &step.kind {
+            Some(ActionKind::Say(_)) => true,
+            Some(ActionKind::Act(action)) => can_be_refused(action),
+            Some(ActionKind::Split(it)) => {
+                it.branches.iter().flat_map(|it| &it.action).any(can_be_refused)
+            }
+            Some(ActionKind::Set(set)) => set.has_expressions(),
+            _ => false,
+        }
+}
+
+/// Returns the first `otherwise` of a step other than `say`, if the cluster version does not support it.
+pub(crate) fn unsupported_fallback(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(document::Kind::Flow(flow)) = &document.kind else { return None };
+    let is_new = |step: &FlowStep| {
+        step.otherwise.is_some() && !matches!(step.kind, Some(ActionKind::Say(_)))
+    };
+    let index = flow.steps.iter().position(is_new)?;
+    (!Feature::StepFallbacks.is_enabled(cluster_version))
+        .then(|| (format!("steps[{index}].otherwise"), Feature::StepFallbacks.since()))
 }
 
 /// Returns the label of the IVR step that a `jump` action continues at, or `None` for other

@@ -460,6 +460,7 @@ fn parse_leave_rule(
         );
     }
     let when = routing_rules::take_when(&mut fields, diagnostics);
+    when.iter().for_each(|it| routing_rules::check_leave_condition(it, fields.line(), diagnostics));
     let action = routing_rules::take_do(&mut fields, &EXIT_ACTIONS, diagnostics);
     fields.finish(diagnostics);
     Some((when?, action?))

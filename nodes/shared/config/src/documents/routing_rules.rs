@@ -5,6 +5,9 @@ use api_types::v1::{
     VariableCondition, action, target,
 };
 
+use expressions::{Expression, Purpose};
+
+use super::expression_yaml::{computed_kind, is_computed, parse_computed_target, take_expression};
 use super::{number_patterns::parse_number_patterns, voicemail::parse_mailbox};
 use crate::values::address_syntax::SIP_TARGET_ALLOWED;
 use crate::yaml::{
@@ -95,20 +98,23 @@ pub(crate) fn parse_action(
         read_single_entry(node, path, &allowed.join(", "), diagnostics)?;
     let key = standard_key(&written_key);
     if !allowed.contains(&key) {
-        let message = if ["take-callback", "callback", "jump", "recording", "do-not-call"]
-            .contains(&key)
-            || OVERFLOW_ACTIONS.contains(&key)
-        {
-            format!("the action {} cannot be used here", QuotedInput(&written_key))
-        } else {
-            format!("unknown action {}", QuotedInput(&written_key))
-        };
+        let message =
+            if ["take-callback", "callback", "jump", "recording", "do-not-call", "call", "return"]
+                .contains(&key)
+                || OVERFLOW_ACTIONS.contains(&key)
+            {
+                format!("the action {} cannot be used here", QuotedInput(&written_key))
+            } else {
+                format!("unknown action {}", QuotedInput(&written_key))
+            };
         diagnostics.report(line, &path, message, allowed.join(", "));
         return None;
     }
     diagnostics.standard_keys |= former_key(&written_key) != written_key;
     let bare = matches!(node.value, YamlValue::Null);
-    if bare && !["offer-callback", "take-callback", "hang-up", "do-not-call"].contains(&key) {
+    if bare
+        && !["offer-callback", "take-callback", "hang-up", "do-not-call", "return"].contains(&key)
+    {
         diagnostics.report(
             line,
             &path,
@@ -117,6 +123,14 @@ pub(crate) fn parse_action(
         );
         return None;
     }
+
+    // Only a flow has an `otherwise` action for an expression that fails.
+    let is_in_flow = allowed.contains(&"call");
+    if let Some(kind) = computed_kind(key).filter(|_| is_in_flow && is_computed(&node)) {
+        let target = parse_computed_target(kind, node, &path, diagnostics)?;
+        return Some(action::Kind::Computed(target).into());
+    }
+
     let kind = match key {
         "open-tier" => {
             action::Kind::OpenTier(read_integer(node, &path, &limits::DELAYED_TIER, diagnostics)?)
@@ -140,6 +154,8 @@ pub(crate) fn parse_action(
             action::Kind::Go(parse_target_value(destination_key, node, &path, diagnostics)?)
         }
         "jump" => action::Kind::Jump(read_name(node, &path, diagnostics)?),
+        "call" => action::Kind::Call(read_name(node, &path, diagnostics)?),
+        "return" => action::Kind::ReturnToFlow(parse_flag_action(node, &path, diagnostics)?),
         "callback" => action::Kind::CallBack(read_name(node, &path, diagnostics)?),
         "recording" => {
             action::Kind::Recording(read_enum(node, &path, RecordingAction::WORDS, diagnostics)?)
@@ -308,6 +324,14 @@ fn parse_target_value(
     path: &str,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Option<Target> {
+    if let YamlValue::Map(entries) = &node.value
+        && entries.iter().any(|entry| entry.key == "expr")
+    {
+        let allowed = "a constant; only a flow can compute its queue, agent, number or next flow";
+        diagnostics.report(node.line, path, "an expression cannot be used here", allowed);
+        return None;
+    }
+
     let kind = match destination_key {
         "agent" => target::Kind::Agent(read_name(node, path, diagnostics)?),
         "queue" => target::Kind::Queue(read_name(node, path, diagnostics)?),
@@ -388,9 +412,17 @@ pub(crate) fn parse_flow_condition(
 ) -> Option<Condition> {
     let line = node.line;
     let when = parse_condition(node, path, diagnostics)?;
-    let Condition { closed, open, region, caller, kept, forwarded_from, .. } = when.clone();
-    let call_conditions =
-        Condition { closed, open, region, caller, kept, forwarded_from, ..Condition::default() };
+    let Condition { closed, open, region, caller, kept, forwarded_from, expr, .. } = when.clone();
+    let call_conditions = Condition {
+        closed,
+        open,
+        region,
+        caller,
+        kept,
+        forwarded_from,
+        expr,
+        ..Condition::default()
+    };
     if when.queue.is_empty() && when != call_conditions {
         diagnostics.report(
             line,
@@ -471,7 +503,29 @@ fn take_conditions(
         .take("kept", diagnostics)
         .map(|node| parse_variable_conditions(node, &path, diagnostics))
         .unwrap_or_default();
+
+    condition.expr = take_expression(fields, Purpose::Condition, diagnostics);
     condition
+}
+
+/// Refuses an expression that reads a call in a `leave` rule, which is checked for the whole queue.
+pub(crate) fn check_leave_condition(
+    when: &Condition,
+    line: u32,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) {
+    let reads_call =
+        |it: Expression| !(it.reads().call.is_empty() && it.reads().variables.is_empty());
+    if !when.expr.is_empty() && Expression::parse(&when.expr).is_ok_and(reads_call) {
+        let message =
+            "a leave rule applies to all waiting calls, so it cannot read one call's data";
+        diagnostics.report(
+            line,
+            "leave.when.expr",
+            message,
+            "the same condition in an overflow rule",
+        );
+    }
 }
 
 fn parse_agent_states(

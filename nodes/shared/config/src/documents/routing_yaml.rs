@@ -5,7 +5,7 @@ use api_types::v1::{
     Target, VariableCondition, Window, action, target,
 };
 
-use super::voicemail;
+use super::{expression_yaml::print_computed_target, voicemail};
 use crate::yaml::{
     scalar_fields::enum_name,
     yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration, print_texts},
@@ -204,6 +204,7 @@ fn condition_fields(when: &Condition) -> YamlMappingBuilder {
             "kept",
             when.kept.iter().map(|variable| (variable.name.clone(), print_values(variable))),
         )
+        .text("expr", &when.expr)
 }
 
 pub(crate) fn print_action(action: &Action) -> YamlOutput {
@@ -234,6 +235,11 @@ pub(crate) fn print_action(action: &Action) -> YamlOutput {
         Some(action::Kind::TakeCallback(_)) => return YamlOutput::text("take-callback"),
         Some(action::Kind::DoNotCall(_)) => return YamlOutput::text("do-not-call"),
         Some(action::Kind::Jump(label)) => ("jump", YamlOutput::text(label)),
+        Some(action::Kind::Call(flow)) => ("call", YamlOutput::text(flow)),
+        Some(action::Kind::ReturnToFlow(_)) => return YamlOutput::text("return"),
+        Some(action::Kind::Computed(target)) => {
+            (target.kind().word(), print_computed_target(target))
+        }
         Some(action::Kind::CallBack(queue)) => ("callback", YamlOutput::text(queue)),
         Some(action::Kind::Recording(action)) => {
             ("recording", YamlOutput::text(enum_name(RecordingAction::WORDS, *action)))

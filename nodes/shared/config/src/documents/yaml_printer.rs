@@ -264,6 +264,7 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
             YamlMappingBuilder::document("Destination", &it.name).text("sip", &it.sip)
         }
 
+        document::Kind::Table(table) => super::tables::print_table(table),
         document::Kind::UnitItself(unit) => YamlMappingBuilder::document("Unit", &unit.name)
             .list("numbers", print_texts(&unit.numbers)),
         document::Kind::Role(role) => YamlMappingBuilder::document("Role", &role.name)

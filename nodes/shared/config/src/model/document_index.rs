@@ -15,7 +15,7 @@ use crate::values::login_names::fold_login_name;
 
 /// The kinds of documents to which references are indexed. Queues and skills are left out, because
 /// most agents refer to several, and deleting one changes all of those agents anyway.
-pub(crate) const REFERENCED_KINDS: [&str; 4] = ["Agent", "Team", "Number", "Forwarding"];
+pub(crate) const REFERENCED_KINDS: [&str; 5] = ["Agent", "Team", "Number", "Forwarding", "Table"];
 
 /// A property by which documents are found.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

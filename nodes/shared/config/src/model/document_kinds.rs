@@ -48,7 +48,7 @@ const COMMON_FIELDS: [&str; 4] = ["tenant", "title", "standard_keys", "unit"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 34] = [
+static KINDS: [DocumentKindInfo; 35] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -289,6 +289,13 @@ static KINDS: [DocumentKindInfo; 34] = [
         scope: DocumentScope::Tenant,
         max_count: usize::MAX,
     },
+    DocumentKindInfo {
+        name: "Table",
+        cli_names: ["table", "tables"],
+        description: "Rows of data that IVR flows and routing rules look up",
+        scope: DocumentScope::Tenant,
+        max_count: 100,
+    },
 ];
 
 /// Returns the agent that a document describes, if it is an Agent document.
@@ -377,6 +384,7 @@ impl DocumentKind {
                 | "SmsTemplate"
                 | "SavedReply"
                 | "Site"
+                | "Table"
         )
     }
 }

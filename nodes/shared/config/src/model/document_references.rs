@@ -1,11 +1,15 @@
 //! Collects the references from one configuration document to others, such as a phone number's
 //! queue, each with the field that contains it.
 
+use std::collections::BTreeSet;
+
 use api_types::v1::{
-    Action, Campaign, Centre, Condition, Document, FlowStep, ForwardRule, ForwardWhen, Inbox,
-    Mailbox, Membership, Number, Queue, RequiredSkill, SkillLevel, Speech, StarCode,
+    Action, Campaign, Centre, Condition, Document, FlowSet, FlowStep, ForwardRule, ForwardWhen,
+    Inbox, Mailbox, Membership, Number, Queue, RequiredSkill, SkillLevel, Speech, StarCode,
     StarCodeAction, Target, TemporaryAssignment, action, document, flow_step, target,
 };
+
+use expressions::{Expression, Purpose};
 
 use super::document_kinds::report_subject_kind;
 use crate::yaml::parse_diagnostics::path_segment;
@@ -30,6 +34,20 @@ pub(crate) struct DocumentReference<'a> {
     pub(crate) is_automatic_route: bool,
 }
 
+impl DocumentReference<'_> {
+    pub(crate) fn is_sub_flow(&self) -> bool {
+        self.kind == "Flow" && self.field.rsplit('.').next() == Some("call")
+    }
+}
+
+/// An expression in a document.
+pub(crate) struct ExpressionUse {
+    /// The path of its field.
+    pub(crate) field: String,
+    pub(crate) expression: Expression,
+    pub(crate) purpose: Purpose,
+}
+
 /// Returns the kind and the name of the document that a temporary assignment concerns.
 pub(crate) fn assignment_subject(assignment: &TemporaryAssignment) -> (&'static str, &str) {
     match assignment.queue.as_str() {
@@ -38,11 +56,13 @@ pub(crate) fn assignment_subject(assignment: &TemporaryAssignment) -> (&'static 
     }
 }
 
-/// Accumulates the references of one document, and the SIP URIs that it calls.
+/// Accumulates the references of one document, the SIP URIs that it calls, its conditions and its expressions.
 #[derive(Default)]
 struct ReferenceCollector<'a> {
     references: Vec<DocumentReference<'a>>,
     sip_targets: Vec<(String, &'a str)>,
+    conditions: Vec<(String, &'a Condition)>,
+    expressions: Vec<ExpressionUse>,
 }
 
 /// Returns a document's references in field order. Empty names are omitted.
@@ -53,6 +73,23 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
 /// Returns the SIP URIs that a document calls, each with the path of its field.
 pub(crate) fn sip_targets(document: &Document) -> Vec<(String, &str)> {
     collect(document).sip_targets
+}
+
+/// Returns a document's conditions, each with the path of its field.
+pub(crate) fn conditions_of(document: &Document) -> Vec<(String, &Condition)> {
+    if has_routing_rules(document) { collect(document).conditions } else { Vec::new() }
+}
+
+/// Returns a document's valid expressions.
+pub(crate) fn expressions_of(document: &Document) -> Vec<ExpressionUse> {
+    if has_routing_rules(document) { collect(document).expressions } else { Vec::new() }
+}
+
+fn has_routing_rules(document: &Document) -> bool {
+    match &document.kind {
+        Some(document::Kind::Number(number)) => !number.first.is_empty(),
+        kind => matches!(kind, Some(document::Kind::Flow(_) | document::Kind::Queue(_))),
+    }
 }
 
 fn collect(document: &Document) -> ReferenceCollector<'_> {
@@ -160,6 +197,7 @@ fn collect(document: &Document) -> ReferenceCollector<'_> {
             | document::Kind::EvaluationForm(_)
             | document::Kind::UnitItself(_)
             | document::Kind::Role(_)
+            | document::Kind::Table(_)
             | document::Kind::TenantItself(_),
         )
         | None => {}
@@ -324,10 +362,7 @@ impl<'a> ReferenceCollector<'a> {
     fn step(&mut self, path: &str, step: &'a FlowStep) {
         self.conditions(&format!("{path}.when"), step.when.as_ref());
         match &step.kind {
-            Some(flow_step::Kind::Say(speech)) => {
-                self.speech(&format!("{path}.say"), Some(speech));
-                self.action(&format!("{path}.otherwise"), step.otherwise.as_ref(), false);
-            }
+            Some(flow_step::Kind::Say(speech)) => self.speech(&format!("{path}.say"), Some(speech)),
             Some(flow_step::Kind::Ask(question)) => {
                 self.speech(&format!("{path}.ask"), question.prompt.as_ref());
                 for key in &question.keys {
@@ -356,7 +391,12 @@ impl<'a> ReferenceCollector<'a> {
                 self.action(&format!("{path}.otherwise"), lookup.otherwise.as_ref(), false);
             }
             Some(flow_step::Kind::Act(act)) => self.action(path, Some(act), step.when.is_none()),
-            Some(flow_step::Kind::Set(set)) => self.skill_requirements(&set.skills),
+            Some(flow_step::Kind::Set(set)) => self.set_step(&format!("{path}.set"), set),
+            Some(flow_step::Kind::Split(split)) => {
+                for (index, branch) in split.branches.iter().enumerate() {
+                    self.action(&format!("{path}.split[{index}]"), branch.action.as_ref(), false);
+                }
+            }
             Some(flow_step::Kind::Sms(sms)) => {
                 self.required(format!("{path}.sms"), "SmsTemplate", &sms.template);
                 self.required(format!("{path}.sms.provider"), "SmsProvider", &sms.provider);
@@ -375,6 +415,37 @@ impl<'a> ReferenceCollector<'a> {
             }
             Some(flow_step::Kind::WaitSeconds(_)) | None => {}
         }
+
+        if step.otherwise.is_some() {
+            self.action(&format!("{path}.otherwise"), step.otherwise.as_ref(), false);
+        }
+    }
+
+    fn set_step(&mut self, path: &str, set: &'a FlowSet) {
+        self.skill_requirements(&set.skills);
+        self.expression(&format!("{path}.priority"), &set.priority_expr, Purpose::Integer);
+        self.expression(&format!("{path}.language"), &set.language_expr, Purpose::Name);
+        for variable in &set.computed_data {
+            let path = format!("{path}.data.{}", path_segment(&variable.name));
+            self.expression(&path, &variable.value, Purpose::Value);
+        }
+    }
+
+    /// Adds an expression, unless it is empty, and the tables, schedules and queues that it names.
+    fn expression(&mut self, path: &str, source: &'a str, purpose: Purpose) {
+        let parsed = Some(source).filter(|it| !it.is_empty()).map(Expression::parse);
+        let Some(Ok(expression)) = parsed else { return };
+        let field = format!("{path}.expr");
+        let reads = expression.reads();
+        let named =
+            [("Table", &reads.tables), ("Schedule", &reads.schedules), ("Queue", &reads.queues)];
+        for (kind, names) in named {
+            for name in BTreeSet::from_iter(names) {
+                let name = source.matches(name.as_str()).next().unwrap_or_default();
+                self.required(field.clone(), kind, name);
+            }
+        }
+        self.expressions.push(ExpressionUse { field, expression, purpose });
     }
 
     fn speech(&mut self, path: &str, speech: Option<&'a Speech>) {
@@ -395,6 +466,8 @@ impl<'a> ReferenceCollector<'a> {
             self.required(format!("{path}.region"), "Region", &when.region);
             self.required(format!("{path}.caller"), "Caller", &when.caller);
             self.required(format!("{path}.of"), "Queue", &when.queue);
+            self.expression(path, &when.expr, Purpose::Condition);
+            self.conditions.push((path.to_owned(), when));
         }
     }
 
@@ -430,6 +503,12 @@ impl<'a> ReferenceCollector<'a> {
                 self.target(&format!("{path}.forward"), Some(target), is_automatic_route)
             }
             Some(action::Kind::Go(target)) => self.target(path, Some(target), is_automatic_route),
+            Some(action::Kind::Call(flow)) => self.required(format!("{path}.call"), "Flow", flow),
+            Some(action::Kind::Computed(target)) => {
+                let path = format!("{path}.{}", target.kind().word());
+                self.expression(&path, &target.expr, Purpose::Name);
+            }
+
             Some(
                 action::Kind::OpenTier(_)
                 | action::Kind::Priority(_)
@@ -437,6 +516,7 @@ impl<'a> ReferenceCollector<'a> {
                 | action::Kind::OfferCallback(_)
                 | action::Kind::TakeCallback(_)
                 | action::Kind::Jump(_)
+                | action::Kind::ReturnToFlow(_)
                 | action::Kind::Recording(_)
                 | action::Kind::DoNotCall(_),
             )

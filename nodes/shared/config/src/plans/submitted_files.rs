@@ -122,6 +122,7 @@ fn version_errors(
         .chain(tenant_settings_parser::unsupported_field(&sourced.document, cluster_version))
         .chain(ivr_flow_parser::unsupported_phrases(&sourced.document, cluster_version))
         .chain(ivr_flow_parser::unsupported_csat_scale(&sourced.document, cluster_version))
+        .chain(ivr_flow_parser::unsupported_fallback(&sourced.document, cluster_version))
         .chain(business_hours::unsupported_field(&sourced.document, cluster_version));
     too_new.map(move |(path, since)| {
         let field = match path.strip_prefix(kind) {

@@ -155,6 +155,8 @@ impl Boundary<'_> {
             | ("Report", ..)
             | ("Forwarding", "agent", _) => is_own,
             ("Site", _, "Number") => is_own || named.unit.is_empty(),
+            // A sub-flow returns what it has looked up with its own unit's secrets.
+            (_, "call", "Flow") => access > DocumentAccess::Hidden,
             // Calls may be sent anywhere, and any team may be invited to help.
             (_, _, "Queue" | "Agent" | "Flow" | "Number" | "Inbox") | (_, "staffing_teams", _) => {
                 true
@@ -273,7 +275,10 @@ fn sso_problem(old: Option<&Document>, new: &Document) -> Option<Problem> {
     )
 }
 
-/// Returns the top-level field of a reference. It stays the same when a list is reordered.
+/// Returns the top-level field of a reference, or `call`. It stays the same when a list is reordered.
 fn purpose<'a>(reference: &'a DocumentReference<'_>) -> &'a str {
+    if reference.is_sub_flow() {
+        return "call";
+    }
     reference.field.split(['.', '[']).next().unwrap_or_default()
 }

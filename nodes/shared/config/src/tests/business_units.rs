@@ -15,6 +15,8 @@ const CENTRE: &str = "
 --- { kind: Queue, name: injuries, unit: claims }
 --- { kind: Queue, name: overflow, unit: claims, staffing_teams: [north] }
 --- { kind: Queue, name: switchboard }
+--- { kind: Flow, name: policy-holder, unit: claims, steps: [{ say: welcome }] }
+--- { kind: Table, name: policies, unit: claims }
 --- { kind: Number, name: '+4930777', unit: claims, route: { queue: overflow } }
 --- { kind: Team, name: north, unit: sales, queues: [orders] }
 --- { kind: Team, name: south, unit: claims, queues: [injuries] }
@@ -133,6 +135,11 @@ fn units_admin_cannot_reach_beyond_the_unit() {
             "business unit",
         ),
         ("{ kind: Number, name: '+4930666', route: { queue: orders } }", "has not been given"),
+        ("{ kind: Flow, name: new, steps: [{ call: policy-holder }] }", "does not belong"),
+        (
+            "{ kind: Flow, name: new, steps: [{ when: { expr: 'caller in tables.policies' }, say: welcome }] }",
+            "does not belong",
+        ),
         ("{ kind: Report, name: new, mail_to: a@example.com }", "would include the other units"),
         ("{ kind: Report, name: new, mail_to: a@example.com, only: injuries }", "does not belong"),
         (

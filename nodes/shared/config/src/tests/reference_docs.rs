@@ -92,6 +92,7 @@ fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages()
     let is_reference = |error: &DocumentError| error.message.ends_with("\" does not exist");
     for (page, is_complete) in [
         ("ivr.md", true),
+        ("expressions.md", true),
         ("speech.md", true),
         ("speech-slots.md", true),
         ("voicemail.md", true),

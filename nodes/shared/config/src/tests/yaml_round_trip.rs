@@ -191,6 +191,7 @@ impl RandomConfigGenerator {
                 name: random.name(),
                 values: vec!["77*".to_owned(), "null".to_owned()],
             }),
+            expr: self.list_of(1, |_| "now.hour >= 17 || queues['a-b'].waiting > 3").concat(),
         }
     }
 
@@ -598,7 +599,8 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..33) {
+        let kind = match self.0.u8(0..34) {
+            33 => document::Kind::Table(self.table()),
             30 => document::Kind::UnitItself(api_types::v1::Unit {
                 name: self.name(),
                 numbers: vec!["+4930555*".to_owned(), "007".to_owned()],

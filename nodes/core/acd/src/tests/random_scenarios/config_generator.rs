@@ -125,6 +125,9 @@ impl RandomScenario {
         if self.has_conversations {
             self.add_text_channels(&mut documents);
         }
+        if self.tenant.cx.cluster_version >= 16 {
+            self.add_expressions(&mut documents);
+        }
         self.maybe_invalidate(&mut documents);
         if self.rng.u8(..) < 230 {
             self.version += 1;

@@ -8,6 +8,7 @@
 //! - `field QUEUE NAME [CHOICE..] ..`, which adds a script field
 //! - `document calendar berlin dates=month:12,day:24`, which builds any document from its protobuf
 //!   fields
+//! - `then FLOW field=value..`, which adds a step to a flow in the same way
 
 use std::collections::BTreeMap;
 
@@ -118,6 +119,12 @@ impl GoldenScriptRunner {
             ["forward", agent, when, targets @ ..] => self.forward(agent, when, targets, settings),
             ["centre"] => self.put("centre", Document::Centre(Box::new(centre(settings)))),
             ["document", kind, name] => self.put(name, super::build_document(kind, name, settings)),
+            ["then", name] => match self.documents.get_mut(*name) {
+                Some(Document::Flow(flow)) => {
+                    flow.steps.push(super::script_syntax::build_step(settings))
+                }
+                other => panic!("{name} is not a flow: {other:?}"),
+            },
             ["remove", name] => {
                 self.documents.remove(*name).expect("the document to remove exists");
             }
@@ -272,6 +279,7 @@ fn condition(settings: &ScriptLineSettings<'_>) -> Condition {
         closed: text_setting(settings, "when-closed"),
         open: text_setting(settings, "when-open"),
         region: text_setting(settings, "region"),
+        expr: text_setting(settings, "expr"),
         forwarded_from: settings
             .get("forwarded-from")
             .map_or_else(Vec::new, |numbers| numbers.split(',').map(str::to_owned).collect()),

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use core_types::v1::{
-    AuditTask, CallVariable, Command, ExternalServiceRequest, HttpLookupOrder, LegFailover,
-    MonitorMode, VoicemailEmailOrder, command::Kind, leg_failover::PendingInvite,
+    AuditTask, CallVariable, Command, ExternalServiceRequest, FlowStep, HttpLookupOrder,
+    LegFailover, MonitorMode, VoicemailEmailOrder, command::Kind, leg_failover::PendingInvite,
 };
 use core_types::{Fields, Form, Value};
 
@@ -171,6 +171,12 @@ pub(super) fn build_document(kind: &str, name: &str, settings: &BTreeMap<&str, &
     document.kind.expect("the document kind was just set")
 }
 
+pub(super) fn build_step(settings: &BTreeMap<&str, &str>) -> FlowStep {
+    let mut step = FlowStep::default();
+    fill(&mut step, settings.iter().map(|(name, value)| (*name, *value)));
+    step
+}
+
 /// Splits text at a separator, except inside parentheses.
 fn split_top_level(text: &str, separator: char) -> impl Iterator<Item = &str> {
     let mut depth = 0;
@@ -244,7 +250,9 @@ fn fill<'a>(message: &mut dyn Fields, settings: impl Iterator<Item = (&'a str, &
                         let word = message.fields()[at].words.iter().find(|it| it.word == value);
                         message.set(at, Value::Enum(word.expect("the enum value exists").value));
                     }
-                    None if name == "do_not_call" => message.set(at, Value::Bool(true)),
+                    None if ["do_not_call", "return_to_flow"].contains(&name) => {
+                        message.set(at, Value::Bool(true))
+                    }
                     None => message.set(at, Value::Text(value)),
                 }
             }

@@ -1,14 +1,15 @@
 //! Prints IVR flows as YAML.
 
-use api_types::v1::{Flow, FlowKey, FlowSet, FlowStep, Question, flow_step::Kind as ActionKind};
+use api_types::v1::{
+    Action, Flow, FlowKey, FlowStep, Question, SplitBranch, flow_step::Kind as ActionKind,
+};
 
 use super::{
     AGENT_REQUEST, dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup,
-    slot_step::print_slot, speech_intents::print_intent, speech_menu_settings::print_menu_settings,
-    voice_bot_step::print_bot_step,
+    set_step::print_set_step, slot_step::print_slot, speech_intents::print_intent,
+    speech_menu_settings::print_menu_settings, voice_bot_step::print_bot_step,
 };
-use crate::documents::{audio_prompt_yaml::print_speech, routing_yaml::print_skill_requirements};
-use crate::documents::{routing_yaml, sms};
+use crate::documents::{audio_prompt_yaml::print_speech, routing_yaml, sms};
 use crate::yaml::yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration};
 
 pub(crate) fn print_flow(flow: &Flow) -> YamlMappingBuilder {
@@ -24,49 +25,42 @@ fn print_step(step: &FlowStep) -> YamlOutput {
     if let Some(when) = &step.when {
         mapping = mapping.with("when", routing_yaml::print_condition(when));
     }
-    match &step.kind {
-        Some(ActionKind::Say(speech)) => {
-            mapping = mapping.with("say", print_speech(speech));
-            if let Some(action) = &step.otherwise {
-                mapping = mapping.with("otherwise", routing_yaml::print_action(action));
-            }
-            mapping.build()
+    mapping = match &step.kind {
+        Some(ActionKind::Say(speech)) => mapping.with("say", print_speech(speech)),
+        Some(ActionKind::Ask(question)) => print_ask_step(mapping, question),
+        Some(ActionKind::WaitSeconds(seconds)) => mapping.with("wait", print_duration(*seconds)),
+        Some(ActionKind::Set(set)) => mapping.with("set", print_set_step(set)),
+        Some(ActionKind::Split(split)) => {
+            mapping.list("split", split.branches.iter().map(print_branch))
         }
-        Some(ActionKind::Ask(question)) => print_ask_step(mapping, question).build(),
-        Some(ActionKind::WaitSeconds(seconds)) => {
-            mapping.with("wait", print_duration(*seconds)).build()
-        }
-        Some(ActionKind::Set(set)) => mapping.with("set", print_set_step(set)).build(),
-        Some(ActionKind::LookUp(lookup)) => print_http_lookup(mapping, lookup).build(),
-        Some(ActionKind::Sms(sms)) => mapping.with("sms", sms::print_step(sms)).build(),
-        Some(ActionKind::Robot(bot)) => print_bot_step(mapping, bot).build(),
-        Some(ActionKind::Act(act)) => match routing_yaml::print_action(act) {
-            YamlOutput::Map(fields) => fields
-                .into_iter()
-                .fold(mapping, |mapping, (action_name, value)| mapping.with(&action_name, value))
-                .duration("ring", step.ring_seconds)
-                .boolean("press-a-key", step.key)
-                .build(),
-            YamlOutput::Text(action_name) => mapping.boolean(&action_name, true).build(),
-            _ => mapping.build(),
-        },
+        Some(ActionKind::LookUp(lookup)) => print_http_lookup(mapping, lookup),
+        Some(ActionKind::Sms(sms)) => mapping.with("sms", sms::print_step(sms)),
+        Some(ActionKind::Robot(bot)) => print_bot_step(mapping, bot),
+        Some(ActionKind::Act(action)) => with_action(mapping, action)
+            .duration("ring", step.ring_seconds)
+            .boolean("press-a-key", step.key),
+        None => mapping,
+    };
+    match &step.otherwise {
+        Some(action) => mapping.with("otherwise", routing_yaml::print_action(action)).build(),
         None => mapping.build(),
     }
 }
 
-fn print_set_step(set: &FlowSet) -> YamlOutput {
-    YamlMappingBuilder::default()
-        .number("priority", set.priority)
-        .duration("boost", set.boost_seconds)
-        .map("skills", print_skill_requirements(&set.skills))
-        .text("language", &set.language)
-        .map(
-            "data",
-            set.data
-                .iter()
-                .map(|variable| (variable.name.clone(), YamlOutput::text(&variable.value))),
-        )
-        .build()
+/// Adds an action to a mapping that has other fields.
+pub(super) fn with_action(mapping: YamlMappingBuilder, action: &Action) -> YamlMappingBuilder {
+    match routing_yaml::print_action(action) {
+        YamlOutput::Map(fields) => {
+            fields.into_iter().fold(mapping, |mapping, (name, value)| mapping.with(&name, value))
+        }
+        YamlOutput::Text(name) => mapping.boolean(&name, true),
+        _ => mapping,
+    }
+}
+
+fn print_branch(branch: &SplitBranch) -> YamlOutput {
+    let mapping = YamlMappingBuilder::default().number("percent", branch.percent);
+    branch.action.iter().fold(mapping, with_action).build()
 }
 
 fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappingBuilder {

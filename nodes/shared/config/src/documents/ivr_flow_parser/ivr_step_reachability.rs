@@ -99,9 +99,11 @@ fn index_labels<'a>(
 
 /// Returns the labels that a step can jump to.
 fn jump_labels(step: &FlowStep) -> Vec<&str> {
-    match &step.kind {
+    let mut labels = match &step.kind {
         Some(ActionKind::Act(act)) => jump_label(Some(act)).into_iter().collect(),
-        Some(ActionKind::Say(_)) => jump_label(step.otherwise.as_ref()).into_iter().collect(),
+        Some(ActionKind::Split(split)) => {
+            split.branches.iter().filter_map(|it| jump_label(it.action.as_ref())).collect()
+        }
         Some(ActionKind::Ask(ask)) => menu_actions(ask)
             .map(Some)
             .chain([ask.otherwise.as_ref()])
@@ -114,7 +116,9 @@ fn jump_labels(step: &FlowStep) -> Vec<&str> {
             voice_bot_step::bot_actions(bot).filter_map(jump_label).collect()
         }
         _ => Vec::new(),
-    }
+    };
+    labels.extend(jump_label(step.otherwise.as_ref()));
+    labels
 }
 
 /// Returns the actions that a caller can choose with a key or by speech.
@@ -134,7 +138,14 @@ fn successors_of(
     let (mut falls_through, mut can_exit) = (true, false);
     match &step.kind {
         Some(ActionKind::Act(act)) => {
-            (falls_through, can_exit) = (may_return(act), leaves_flow(act))
+            falls_through = continues_after(act, step);
+            can_exit = leaves_flow(act);
+        }
+        Some(ActionKind::Split(split)) => {
+            let actions = || split.branches.iter().flat_map(|branch| &branch.action);
+            let percent: u32 = split.branches.iter().map(|branch| branch.percent).sum();
+            falls_through = percent < 100 || actions().any(|action| continues_after(action, step));
+            can_exit = actions().any(leaves_flow);
         }
         Some(ActionKind::Ask(ask)) => {
             can_exit =
@@ -163,16 +174,20 @@ fn successors_of(
     IvrStepSuccessors { steps, can_exit }
 }
 
+/// Returns true if the next step may follow a step's own action, whose failure takes `otherwise`.
+fn continues_after(action: &Action, step: &FlowStep) -> bool {
+    continues_after_choice(action)
+        || may_return(action) && step.otherwise.as_ref().is_none_or(may_return)
+}
+
 /// Returns true if the flow may continue with its next step after this action. It does so if a
-/// queue is full or a phone is not answered, after a voicemail, and after a `recording` or
-/// `do-not-call` action.
+/// queue is full, a phone is not answered or an expression fails, and after a voicemail, a sub-flow, or
+/// a `recording` or `do-not-call` action.
 fn may_return(act: &Action) -> bool {
     match &act.kind {
         Some(action::Kind::Go(target)) => !matches!(target.kind, Some(target::Kind::Flow(_))),
-        Some(
-            action::Kind::CallBack(_) | action::Kind::Recording(_) | action::Kind::DoNotCall(_),
-        ) => true,
-        _ => false,
+        Some(action::Kind::CallBack(_) | action::Kind::Computed(_)) => true,
+        _ => continues_after_choice(act),
     }
 }
 
@@ -183,6 +198,7 @@ fn continues_after_choice(act: &Action) -> bool {
         &act.kind,
         Some(
             action::Kind::Go(Target { kind: Some(target::Kind::Message(_)) })
+                | action::Kind::Call(_)
                 | action::Kind::Recording(_)
                 | action::Kind::DoNotCall(_)
         )

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use api_types::v1::{Question, SpeechIntent};
 
-use super::{FLOW_ACTIONS, speech_menu_settings::parse_menu_settings};
+use super::{
+    FLOW_ACTIONS, ivr_flow_printer::with_action, speech_menu_settings::parse_menu_settings,
+};
 use crate::values::speech_phrases::{PHRASE_ALLOWED, normalise_phrase};
 use crate::yaml::{
     parse_diagnostics::{ParseDiagnostics, QuotedInput},
@@ -13,10 +15,7 @@ use crate::yaml::{
     yaml_tree::{YamlNode, YamlValue},
     yaml_value_readers::{read_entries, read_one_or_more, read_text},
 };
-use crate::{
-    documents::{routing_rules, routing_yaml},
-    limits,
-};
+use crate::{documents::routing_rules, limits};
 
 /// The intents whose phrases are built in for each language.
 const BUILT_IN_INTENTS: [&str; 2] = ["yes", "no"];
@@ -164,14 +163,10 @@ pub(super) fn parse_phrases(
 pub(super) fn print_intent(intent: &SpeechIntent) -> (String, YamlOutput) {
     let phrases = intent.phrases.iter().map(|phrase| YamlOutput::text(phrase));
     let mapping = YamlMappingBuilder::default().list("phrases", phrases);
-    let mapping = match intent.action.as_ref().map(routing_yaml::print_action) {
-        Some(YamlOutput::Map(fields)) => {
-            fields.into_iter().fold(mapping, |mapping, (key, value)| mapping.with(&key, value))
-        }
-        Some(YamlOutput::Text(action_name)) => mapping.boolean(&action_name, true),
-        _ => mapping,
-    };
-    let mapping = mapping
+    let mapping = intent
+        .action
+        .iter()
+        .fold(mapping, with_action)
         .text("confirm-prompt", &intent.confirm_prompt)
         .boolean("always-confirm", intent.always_confirm);
     (intent.name.clone(), mapping.build())

@@ -30,6 +30,20 @@ impl RandomConfigGenerator {
         Prompt { name: self.name(), wordings }
     }
 
+    pub(super) fn table(&mut self) -> Table {
+        // Some keys and columns are also renamed YAML keys, which must be printed as they are.
+        let columns = [("dispositions", ColumnType::Decimal), ("null", ColumnType::Text)];
+        let columns =
+            columns.map(|(name, of)| TableColumn { name: name.into(), r#type: of.into() });
+        let mut row = |key: &str| {
+            let cells =
+                [["", "-1.50"][self.0.usize(0..2)], ["", "7", "~", " a: #b"][self.0.usize(0..4)]];
+            TableRow { key: key.into(), cells: cells.map(Into::into).into() }
+        };
+        let rows = ["+4930", "007", "Größe: 1", "null", "voicemail"].map(&mut row).into();
+        Table { name: self.name(), columns: columns.into(), rows }
+    }
+
     pub(super) fn flow(&mut self) -> Flow {
         let mut steps = self.list_of(6, Self::flow_step);
         for (index, step) in steps.iter_mut().enumerate().filter(|(index, _)| index % 2 == 0) {
@@ -60,7 +74,32 @@ impl RandomConfigGenerator {
     fn flow_step(&mut self) -> FlowStep {
         let when = self.0.bool().then(|| Condition { queue: self.name(), ..self.condition() });
         let mut step = FlowStep { when, ..FlowStep::default() };
-        step.kind = Some(match self.0.u8(0..10) {
+        step.kind = Some(match self.0.u8(0..14) {
+            13 => ActionKind::Act(action::Kind::Call(self.name()).into()),
+            12 => {
+                let expr = "vars['a: b'] == \"# c\"\n  || now.hour > 1".to_owned();
+                step.when = Some(Condition { expr, ..Condition::default() });
+                ActionKind::Act(action::Kind::ReturnToFlow(true).into())
+            }
+            11 => {
+                let branch = SplitBranch {
+                    percent: self.0.u32(1..50),
+                    action: Some(self.exit_step_action()),
+                };
+                ActionKind::Split(Split { branches: vec![branch; 2] })
+            }
+            10 => {
+                let kind = self.0.i32(1..=4);
+                let allow = vec![
+                    "+4930*".to_owned();
+                    usize::from(kind == ComputedTargetKind::Number as i32)
+                ];
+                step.otherwise = self.0.bool().then(|| action::Kind::CallBack(self.name()).into());
+                ActionKind::Act(
+                    action::Kind::Computed(ComputedTarget { kind, expr: "'1'".into(), allow })
+                        .into(),
+                )
+            }
             9 => ActionKind::Act(action::Kind::DoNotCall(true).into()),
             8 => ActionKind::Sms(api_types::v1::SmsStep {
                 template: self.name(),
@@ -77,6 +116,11 @@ impl RandomConfigGenerator {
                 skills: self.skill_requirements(),
                 language: ["", "no"][self.0.usize(0..2)].to_owned(),
                 data: vec![CallVariable { name: "a b".to_owned(), value: "null".to_owned() }],
+                computed_data: vec![CallVariable {
+                    name: "a".to_owned(),
+                    value: "true".to_owned(),
+                }],
+                ..FlowSet::default()
             }),
             3 => {
                 step.ring_seconds = self.maybe(&limits::RING_SECONDS);

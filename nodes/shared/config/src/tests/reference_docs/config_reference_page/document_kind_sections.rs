@@ -93,6 +93,25 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
         }
         "Site" => vec![row("country", "Site.country", country()).required()],
         "Destination" => vec![row("sip", "Destination.sip", formatted("sip-uri", "SIP URI"))],
+        "Table" => {
+            let types = words(api_types::v1::ColumnType::WORDS.iter().map(|it| it.word));
+            let column = || formatted("name", "column name");
+            let cell = || text(limits::TABLE_CELL_CHARS_MAX);
+            let cells = mapping(column(), cell(), limits::TABLE_COLUMNS_MAX).worded("cells");
+            vec![
+                row(
+                    "columns",
+                    "Table.columns",
+                    mapping(column(), types, limits::TABLE_COLUMNS_MAX),
+                )
+                .with_values("ColumnType"),
+                row(
+                    "rows",
+                    "Table.rows",
+                    mapping(cell().worded("key"), cells, limits::TABLE_ROWS_MAX),
+                ),
+            ]
+        }
         "Team" => membership("Team"),
         "RoutingProfile" => queues_and_skills("RoutingProfile"),
         "Unit" => {

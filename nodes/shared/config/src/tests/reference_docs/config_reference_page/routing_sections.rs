@@ -12,8 +12,8 @@ use super::{
     },
     value_types::{
         ValueType::{self, Boolean, Decimal, Empty, Integer, Milliseconds, Reference},
-        action, condition, destination, dtmf_key, either, formatted, hang_up, list, mapping, name,
-        one_or_more, section, text, url, words,
+        action, condition, destination, dtmf_key, either, formatted, hang_up, limited_text, list,
+        mapping, name, one_or_more, section, text, url, words,
     },
 };
 use crate::{
@@ -22,6 +22,15 @@ use crate::{
 
 fn variable() -> ValueType {
     formatted("name", "variable name")
+}
+
+fn expression() -> ValueType {
+    limited_text("expression", expressions::CHARS_MAX).worded("[expression](expressions.md)")
+}
+
+/// Returns the type of a value that an expression can give instead.
+fn or_computed(constant: ValueType) -> ValueType {
+    either([constant, section("computed-value", "computed value")])
 }
 
 fn speech() -> ValueType {
@@ -43,6 +52,12 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("agent-request", "Flow.agent_request", action(&FLOW_ACTIONS)),
         ],
     );
+    let branch = ValueType::Choice {
+        sections: vec!["actions", "destinations"],
+        keys: FLOW_ACTIONS.map(str::to_owned).into(),
+        extra: Some("split-branch"),
+    };
+    let branch = branch.worded("[actions](#actions) with a [percentage](#split-branch)");
     page.section(
         "### Flow step",
         &format!(
@@ -57,6 +72,7 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("ask", "FlowStep.ask", section("ask-step", "Ask step")),
             duration("wait", "FlowStep.wait_seconds", &limits::POSITIVE_DURATION_SECONDS),
             row("set", "FlowStep.set", section("set-step", "Set step")),
+            row("split", "FlowStep.split", list(branch, limits::SPLIT_BRANCHES_MAX)),
             row("http-lookup", "FlowStep.look_up", section("http-lookup-step", "HTTP lookup step")),
             row("bot", "FlowStep.robot", section("voice-bot-step", "Voice bot step")),
             row(
@@ -156,21 +172,32 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         "Set step",
         "FlowSet",
         &[
-            integer("priority", "FlowSet.priority", &limits::PRIORITY),
+            row("priority", "FlowSet.priority", or_computed(Integer(limits::PRIORITY))),
             duration("boost", "FlowSet.boost_seconds", &limits::POSITIVE_DURATION_SECONDS),
             skills("FlowSet.skills"),
             row(
                 "language",
                 "FlowSet.language",
-                formatted("language", "language code, such as `de`"),
+                or_computed(formatted("language", "language code, such as `de`")),
             ),
             row(
                 "data",
                 "FlowSet.data",
-                mapping(variable(), formatted("free", "text"), limits::CALL_VARIABLES_MAX),
+                mapping(
+                    variable(),
+                    or_computed(formatted("free", "text")),
+                    limits::CALL_VARIABLES_MAX,
+                ),
             ),
         ],
     );
+    page.section(
+        "### Computed value",
+        "A value of a `set` step that is the result of an expression. It requires cluster version 16.",
+        &[described("expr", expression(), "The expression. If it fails, the step sets nothing, and takes its `otherwise` action.").required()],
+    );
+    let percent = integer("percent", "SplitBranch.percent", &limits::SPLIT_PERCENT);
+    page.nested("Split branch", "SplitBranch", &[percent.required()]);
     page.form_section("secret-header", &[described("secret", name(), "").required()]);
     let header_value =
         either([formatted("free", "text"), section("secret-header", "")]).worded("value");
@@ -280,6 +307,7 @@ pub(super) fn conditions(page: &mut ConfigReferencePage) {
                     limits::CALL_VARIABLES_MAX,
                 ),
             ),
+            row("expr", "Condition.expr", expression()),
         ],
     );
 }
@@ -305,6 +333,17 @@ pub(super) fn destinations(page: &mut ConfigReferencePage) {
             row("queue", "Mailbox.queue", Reference("Queue")),
             row("agent", "Mailbox.agent", Reference("Agent")),
             row("greeting", "Mailbox.greeting", Reference("Prompt")),
+        ],
+    );
+    let allowed =
+        one_or_more(formatted("free", "numbers or prefixes"), limits::ALLOWED_NUMBERS_MAX);
+    page.section(
+        "### Computed destination",
+        "In an IVR flow, an expression can name the destination of `queue`, `agent`, `number` or `flow`, as in \
+         `queue: { expr: vars.department }`. This requires cluster version 16.",
+        &[
+            row("expr", "ComputedTarget.expr", expression()).required(),
+            row("allow", "ComputedTarget.allow", allowed),
         ],
     );
 }
@@ -336,6 +375,8 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
         row("take-callback", "Action.take_callback", Empty),
         row("callback", "Action.call_back", Reference("Queue")),
         row("jump", "Action.jump", name()),
+        row("call", "Action.call", Reference("Flow")),
+        row("return", "Action.return_to_flow", Empty),
         choice("recording", "Action.recording"),
         row("do-not-call", "Action.do_not_call", Empty),
     ];
