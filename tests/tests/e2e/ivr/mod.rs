@@ -1,6 +1,7 @@
 //! Tests IVR flows, speech recognition and voice bots.
 
 mod demo_booking;
+mod expressions_guide;
 pub(crate) mod flow_drafts;
 mod ivr_flows;
 mod prompt_voices;

@@ -34,7 +34,7 @@ fn guides_caller_confirms_the_listed_values() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn between<'a>(text: &'a str, start: &str, end: &str) -> anyhow::Result<&'a str> {
+pub(super) fn between<'a>(text: &'a str, start: &str, end: &str) -> anyhow::Result<&'a str> {
     let found = text.split_once(start).and_then(|(_, rest)| rest.split_once(end));
     found.map(|(inner, _)| inner).with_context(|| format!("the guide has no {start:?}"))
 }

@@ -110,6 +110,16 @@ fn manager_builds_tests_and_publishes_a_two_level_menu() -> anyhow::Result<()> {
     Ok(())
 }
 
+#[test]
+fn manager_fills_a_table_and_routes_by_it() -> anyhow::Result<()> {
+    let flows = "--- { kind: Flow, name: identify, steps: [{ set: { data: { branch: '007' } } }] }\n\
+                 --- { kind: Flow, name: front, steps: [{ say: sorry }] }\n";
+    let mut cluster = DevCluster::start(DevClusterOptions::one_node(&format!("{CONFIG}{flows}")))?;
+    run_browser_script(&mut cluster, "ivr-expressions", "", |_, request| {
+        bail!("unknown request: {request}")
+    })
+}
+
 /// Runs `ivr-drafts.mjs`, which asks for changes to the live configuration as `apply YAML`.
 fn run_drafts_script(cluster: &mut DevCluster, scenario: &str) -> anyhow::Result<()> {
     run_browser_script(cluster, "ivr-drafts", scenario, |cluster, request| {
