@@ -79,8 +79,11 @@ impl Planner<'_> {
     /// Returns true if a mail server answers a reply that may quote a message that was removed afterwards.
     /// The reply of a bounce is still marked as failed.
     async fn returns_removed_content(&mut self, id: u64, new: &NewMessage) -> Result<bool, Error> {
+        // A bounce counts as coming from the recipient whom the reply has not reached.
+        let is_bounce =
+            new.message.as_ref().is_some_and(|it| it.delivery() == MessageDeliveryState::Failed);
         let is_from_customer = self.conversations.get(&id).is_some_and(|it| it.is_from(new));
-        if new.inbox_type() != InboxType::Email || is_from_customer {
+        if new.inbox_type() != InboxType::Email || is_from_customer && !is_bounce {
             return Ok(false);
         }
 

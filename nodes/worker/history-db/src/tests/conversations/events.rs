@@ -102,8 +102,7 @@ async fn late_bounce_fails_its_reply_without_bringing_back_a_removed_message() {
     // Only the first reply can quote the removed message.
     for (name, number, is_stored) in [("1", 2, false), ("2", 4, true)] {
         let reference = format!("{SERVER_ID}{name}@email.amazonses.example");
-        let bounce =
-            mail("mailer-daemon@example.com", &format!("{name}@d"), "Failed", &[&reference]);
+        let bounce = mail(ADA, &format!("{name}@d"), "Failed", &[&reference]);
         let bounce = changed(bounce, |it| {
             it.set_kind(MessageKind::Automatic);
             it.set_delivery(MessageDeliveryState::Failed);
