@@ -7,6 +7,7 @@
 use std::collections::HashSet;
 
 use anyhow::Context as _;
+use api_types::v1::ComputedTargetKind;
 use config::{DocumentKind, DocumentScope};
 use serde_json::{Map, Value, json};
 
@@ -16,7 +17,8 @@ const FORM_SCHEMA: &str = include_str!("../../../pages/config/schema.json");
 
 /// The schema names of the mappings with exactly one action. A mapping gets the first name whose
 /// marker is its section of extra fields or one of its actions.
-const CHOICE_NAMES: [(&str, &str); 9] = [
+const CHOICE_NAMES: [(&str, &str); 10] = [
+    ("split-branch", "ConfigSplitBranch"),
     ("conditions", "ConfigConditionalRoute"),
     ("speech-intent", "ConfigSpeechIntent"),
     ("forwarding-destination", "ConfigForwardingDestination"),
@@ -34,7 +36,7 @@ const FLOW_STEP: &str = "flow-step";
 const STEP_OPTIONS: [(&str, Option<&str>); 5] = [
     ("label", None),
     ("when", None),
-    ("otherwise", Some("say")),
+    ("otherwise", None),
     ("ring", Some("action")),
     ("press-a-key", Some("action")),
 ];
@@ -107,6 +109,7 @@ impl<'a> Converter<'a, '_> {
             }
             schema
         };
+
         match text(&value["type"]) {
             "empty" => json!({ "type": "boolean", "const": true }),
             "boolean" => json!({ "type": "boolean" }),
@@ -117,6 +120,9 @@ impl<'a> Converter<'a, '_> {
             }
             "enum" => json!({ "type": "string", "enum": value["values"] }),
             "text" if value["format"] == "range" => json!({ "type": ["string", "integer"] }),
+            "text" if value["format"] == "cell" => {
+                limited(json!({ "type": ["string", "number", "boolean"] }), "maxLength")
+            }
             "list" => {
                 let item = self.value(&value["item"]);
                 let list = limited(json!({ "type": "array", "items": item }), "maxItems");
@@ -180,12 +186,27 @@ impl<'a> Converter<'a, '_> {
     ) -> Value {
         let extra: Vec<&Value> = extra.into_iter().collect();
         let mut schema = self.object(actions.iter().chain(&extra).copied());
+        if actions.iter().any(|action| key(action) == "call") {
+            self.allow_computed_destinations(&mut schema["properties"], actions);
+        }
         schema["minProperties"] = 1.into();
         if extra.is_empty() {
             schema["maxProperties"] = 1.into();
         }
         let keys: Vec<String> = actions.iter().map(|action| format!("`{}`", key(action))).collect();
         described(schema, &format!("Set exactly one of {}.", keys.join(", ")))
+    }
+
+    /// Lets an expression name the destination, which only the actions of an IVR flow can do.
+    fn allow_computed_destinations(&mut self, properties: &mut Value, actions: &[&'a Value]) {
+        let fields = self.fields("computed-destination");
+        let computed = self.named("ConfigComputedDestination", |this| this.object(fields.iter()));
+        let is_computable =
+            |action: &&&Value| ComputedTargetKind::WORDS.iter().any(|it| it.word == key(action));
+        for action in actions.iter().filter(is_computable) {
+            let forms = any_of([self.value(&action["value"]), computed.clone()]);
+            properties[key(action)] = described(forms, &describe(action));
+        }
     }
 
     /// Converts an IVR step. Each kind of step gets a schema, such as `FlowAskStep`.
@@ -209,7 +230,9 @@ impl<'a> Converter<'a, '_> {
             let section = self.fields(text(&kind["value"]["id"]));
             let is_flat = section.iter().any(|field| key(field) == key(kind));
             let own = if is_flat { section } else { std::slice::from_ref(kind) };
-            let mut schema = self.object(own.iter().chain(options_of(key(kind))));
+            let mut options = options_of(key(kind));
+            options.retain(|option| own.iter().all(|field| key(field) != key(option)));
+            let mut schema = self.object(own.iter().chain(options));
             if !is_flat {
                 schema["required"] = json!([key(kind)]);
             }

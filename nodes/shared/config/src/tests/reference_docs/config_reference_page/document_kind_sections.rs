@@ -11,8 +11,8 @@ use super::{
     },
     value_types::{
         ValueType::{self, Boolean, Empty, Integer, Reference, Seconds},
-        action, condition, destination, dtmf_key, either, formatted, hang_up, list, mapping, name,
-        one_or_more, section, text, url, words,
+        action, condition, destination, dtmf_key, either, formatted, hang_up, limited_text, list,
+        mapping, name, one_or_more, section, text, url, words,
     },
 };
 use crate::{
@@ -96,7 +96,7 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
         "Table" => {
             let types = words(api_types::v1::ColumnType::WORDS.iter().map(|it| it.word));
             let column = || formatted("name", "column name");
-            let cell = || text(limits::TABLE_CELL_CHARS_MAX);
+            let cell = || limited_text("cell", limits::TABLE_CELL_CHARS_MAX);
             let cells = mapping(column(), cell(), limits::TABLE_COLUMNS_MAX).worded("cells");
             vec![
                 row(
