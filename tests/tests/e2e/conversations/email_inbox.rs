@@ -26,8 +26,9 @@ fn lease(
     settings: &str,
     prepare: impl FnOnce(&MailServers) -> anyhow::Result<()>,
 ) -> anyhow::Result<(ConversationFixture<TestTenant>, MailServers)> {
+    // An answered conversation must stay with its agent, however slow the mail server is.
     let fixture = ConversationFixture::lease(
-        "kind: Queue\nname: mail\nchannel: email\n---\n\
+        "kind: Queue\nname: mail\nchannel: email\ncustomer_idle_seconds: 600\n---\n\
          kind: Agent\nname: anna$\ntitle: Anna Berg\npassword: a-secret\nqueues: [mail]\nstart: ready",
     )?;
     let servers = MailServers::start(&fixture.cluster.ports)?;

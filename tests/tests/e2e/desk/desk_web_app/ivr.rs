@@ -2,7 +2,7 @@
 
 use std::{fs, net::SocketAddr, path::Path, sync::Arc};
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use tests::{
     audio::test_tones,
     condition_polling::{wait_for, wait_for_command},
@@ -68,10 +68,24 @@ fn call_twice(cluster: &DevCluster, caller: &TestCaller) -> anyhow::Result<()> {
             wait_for_command("the caller waits in the support queue", || {
                 (cluster.queued_callers("support").ok()?.len() == 1).then_some(())
             })?;
+        } else {
+            wait_for_submenu(cluster)?;
         }
         caller.phone.hang_up(&call);
     }
     Ok(())
+}
+
+/// A gateway acknowledges a digit before the flow has read it, so a hang-up could overtake the digit.
+fn wait_for_submenu(cluster: &DevCluster) -> anyhow::Result<()> {
+    let prompts = cluster.query(&["prompt", "list"])?;
+    let mut rows = prompts.as_array().into_iter().flatten();
+    let submenu = rows.find(|row| row["text"].to_string().contains("Press 1 for an agent"));
+    let prompt = submenu.and_then(|row| row["name"].as_str()).context("it has no prompt")?;
+
+    let calls = cluster.query_until(&["call", "list"], |calls| calls[0]["call"].is_string())?;
+    let show = ["call", "show", calls[0]["call"].as_str().unwrap_or_default()];
+    cluster.query_until(&show, |call| call.to_string().contains(prompt)).map(drop)
 }
 
 #[test]
