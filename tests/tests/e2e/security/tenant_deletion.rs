@@ -92,7 +92,7 @@ fn tenant_is_suspended_and_then_deleted_unless_it_has_a_legal_hold() -> anyhow::
     wait_for_command("the number is in service", || is_answered(&cluster).then_some(()))?;
 
     // The hold outlasts the grace period and the leader.
-    cluster.query(&["tenant", "delete", "acme", "--at", "+1s", "--yes"])?;
+    cluster.query(&["tenant", "delete", "acme", "--at", "+5s", "--yes"])?;
     let leader = cluster.leader(0)?;
     cluster.kill(&leader)?;
     cluster.restart(&leader)?;
@@ -151,7 +151,7 @@ fn minimum_retention_postpones_the_deletion() -> anyhow::Result<()> {
     let cluster =
         DevCluster::start_on(ports, DevClusterOptions::one_node(&format!("{CONFIG}{centre}")))?;
     record(&cluster, &caller, "acme", "6000")?;
-    cluster.query(&["tenant", "delete", "acme", "--at", "+1s", "--yes"])?;
+    cluster.query(&["tenant", "delete", "acme", "--at", "+5s", "--yes"])?;
     wait_for("the deletion waits", || {
         let all = wait_for_state(&cluster, "suspended").ok()?;
         all[0]["waiting_for"].to_string().contains("minimum retention").then_some(())
