@@ -68,7 +68,7 @@ await runScenario(async () => {
   await button(region(boris, 'Call'), 'Answer').click();
   await waitForParties(boris, { [CUSTOMER]: 'On hold', 'Anna Lindqvist': 'Talking', You: 'Talking' });
   await assertAccessible(anna, 'agent-consult');
-  for (const locale of ['de', 'ru']) {
+  for (const locale of ['de', 'ru', 'es']) {
     const page = await openDesk(browser, home, 'anna', locale, true);
     await waitVisible(page.locator('.agent-disposition'));
     await assertNoOverflow(page, `agent-consult-${locale}`);

@@ -74,7 +74,7 @@ async function inboxCanRequireAnIdentityAndRefuseFiles() {
 /** @param {Parameters<typeof visitorReachesOnlyTheirOwnMessages>[0]} anna */
 export async function checkRequests(anna) {
   const script = await (await fetch(`${DESK}/chat/widget.js`)).arrayBuffer();
-  assert.ok(script.byteLength > 10_000 && script.byteLength <= 30_000, `the widget has ${script.byteLength} bytes`);
+  assert.ok(script.byteLength > 10_000 && script.byteLength <= 32_000, `the widget has ${script.byteLength} bytes`);
 
   await apply(`{ kind: Inbox, name: members, type: chat, origins: ['${WEBSITE}'], route: { queue: web-support },
     chat: { identity_secret: shop-identity, identity_required: true, disable_attachments: true } }`);

@@ -256,7 +256,7 @@ await runScenario(async () => {
   await answersQuestionsAndSwitchesToEmail();
   await leavesMessagesAfterHours();
 
-  for (const [language, name] of Object.entries({ de: 'Chat öffnen', ru: 'Открыть чат' })) {
+  for (const [language, name] of Object.entries({ de: 'Chat öffnen', ru: 'Открыть чат', 'es-MX': 'Abrir el chat' })) {
     await (await arrive(ahead.page.context(), { language })).button(name).waitFor();
   }
   assert.match(await (await fetch(`${DESK}/shop`)).text(), /<script src="\/chat\/widget.js"/);

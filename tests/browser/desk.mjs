@@ -178,8 +178,8 @@ await runScenario(async () => {
   await anna.unrouteAll();
   await waitVisible(status);
 
-  // Check the layout in German and Russian, whose labels are longer.
-  for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль']])) {
+  // Check the layout in the other languages, whose labels are longer.
+  for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль'], ['es-419', 'Contraseña']])) {
     const page = await visit(browser, home, locale);
     await page.getByRole('textbox').first().fill('petra');
     await page.getByLabel(password).fill('petra-secret');

@@ -193,7 +193,7 @@ async function importUsers(page, ada) {
 
 /** @param {Page} english */
 async function checkTranslations(english) {
-  for (const [locale, importLabel, resetLabel] of /** @type {const} */ ([['de', 'Importieren', 'Passwort zurücksetzen'], ['ru', 'Импорт', 'Сбросить пароль']])) {
+  for (const [locale, importLabel, resetLabel] of /** @type {const} */ ([['de', 'Importieren', 'Passwort zurücksetzen'], ['ru', 'Импорт', 'Сбросить пароль'], ['es', 'Importar', 'Restablecer contraseña']])) {
     const context = await browser.newContext({ locale, colorScheme: 'dark', storageState: await english.context().storageState() });
     const page = await context.newPage();
     const dialog = await openReset(page, 'ben', resetLabel);

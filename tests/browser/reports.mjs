@@ -295,8 +295,8 @@ await runScenario(async () => {
     await waitVisible(page.getByRole('button', { name: 'Save', exact: true }));
     await checkSchedule(page);
 
-    // Check the layout in German and Russian, whose labels are longer.
-    for (const locale of ['de-AT', 'ru']) {
+    // Check the layout in the other languages, whose labels are longer.
+    for (const locale of ['de-AT', 'ru', 'es-MX']) {
       const context = await browser.newContext({ locale, storageState: await page.context().storageState() });
       const translated = await context.newPage();
       for (const [tab, content] of Object.entries({ performance: 'canvas', overview: 'tfoot', statistics: 'canvas', 'heat-map': '[data-level]', agents: '.badge.success' })) {

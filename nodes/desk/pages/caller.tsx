@@ -14,8 +14,13 @@ import { TextField } from './ui/field.tsx';
 import { useChanges } from './ui/hooks.ts';
 
 const t = defineMessages({
-  testCall: ['Test call', 'Testanruf', 'Тестовый звонок'],
-  phoneFailed: ['The browser phone failed to start. Reload the page.', 'Das Browser-Telefon konnte nicht gestartet werden. Laden Sie die Seite neu.', 'Не удалось запустить веб-телефон. Обновите страницу.'],
+  testCall: ['Test call', 'Testanruf', 'Тестовый звонок', 'Llamada de prueba'],
+  phoneFailed: [
+    'The browser phone failed to start. Reload the page.',
+    'Das Browser-Telefon konnte nicht gestartet werden. Laden Sie die Seite neu.',
+    'Не удалось запустить веб-телефон. Обновите страницу.',
+    'No se pudo iniciar el teléfono web. Vuelva a cargar la página.',
+  ],
 });
 
 /** The number that the README's first call dials. */

@@ -16,18 +16,20 @@ import { t as adminTexts } from './messages.ts';
 import { appliesToQueue } from './queue-channels.ts';
 
 const t = defineMessages({
-  connect: ['Connect the inbox', 'Posteingang anbinden', 'Подключение'],
-  scriptTag: ['Script tag', 'Script-Tag', 'Тег script'],
+  connect: ['Connect the inbox', 'Posteingang anbinden', 'Подключение', 'Conectar la bandeja de entrada'],
+  scriptTag: ['Script tag', 'Script-Tag', 'Тег script', 'Etiqueta script'],
   scriptTagHelp: [
     'Add this line to each page that should show the chat. The page’s address must be among the websites above.',
     'Fügen Sie diese Zeile in jede Seite ein, die den Chat zeigen soll. Die Adresse der Seite muss oben unter den Websites stehen.',
     'Добавьте эту строку на каждую страницу, где нужен чат. Адрес страницы должен быть в списке сайтов выше.',
+    'Agregue esta línea a cada página que deba mostrar el chat. La dirección de la página debe estar entre los sitios web de arriba.',
   ],
-  messageUrl: ['URL for messages', 'URL für Nachrichten', 'URL для сообщений'],
+  messageUrl: ['URL for messages', 'URL für Nachrichten', 'URL для сообщений', 'URL para los mensajes'],
   messageUrlHelp: [
     'The messenger posts each message here with an API token. Replies leave through a webhook.',
     'Der Messenger sendet jede Nachricht mit einem API-Token hierher. Antworten gehen über einen Webhook hinaus.',
     'Мессенджер отправляет сюда каждое сообщение с токеном API. Ответы уходят через вебхук.',
+    'El servicio de mensajería envía aquí cada mensaje con un token de API. Las respuestas salen por un webhook.',
   ],
 });
 

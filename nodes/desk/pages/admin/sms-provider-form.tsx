@@ -15,21 +15,27 @@ const REFRESH_MS = 3000;
 const STATE_BADGES: Record<string, string> = { ready: 'badge success', failing: 'badge danger' };
 
 const t = defineMessages({
-  connection: ['Connection', 'Verbindung', 'Подключение'],
-  needsHistory: ['SMS requires a history database.', 'SMS erfordert eine Verlaufsdatenbank.', 'Для SMS нужна база данных истории.'],
-  queued: ['Queued messages', 'Wartende Nachrichten', 'Сообщений в очереди'],
-  callbackUrl: ['Callback URL', 'Callback-URL', 'URL для уведомлений'],
+  connection: ['Connection', 'Verbindung', 'Подключение', 'Conexión'],
+  needsHistory: [
+    'SMS requires a history database.',
+    'SMS erfordert eine Verlaufsdatenbank.',
+    'Для SMS нужна база данных истории.',
+    'Los SMS requieren una base de datos de historial.',
+  ],
+  queued: ['Queued messages', 'Wartende Nachrichten', 'Сообщений в очереди', 'Mensajes en cola'],
+  callbackUrl: ['Callback URL', 'Callback-URL', 'URL для уведомлений', 'URL de callback'],
   callbackUrlHelp: [
     'Give this URL to the provider for replies and delivery receipts. Replace KEY with the value of the callback’s secret.',
     'Hinterlegen Sie diese URL beim Anbieter für Antworten und Zustellberichte. Ersetzen Sie KEY durch den Wert des Callback-Secrets.',
     'Укажите этот URL у провайдера для ответов и отчётов о доставке. Замените KEY значением секрета для уведомлений.',
+    'Dé esta URL al proveedor para las respuestas y los acuses de entrega. Reemplace KEY por el valor del secreto del callback.',
   ],
 });
 
 const providerStates = defineMessages({
-  connecting: ['Connecting', 'Verbindung wird aufgebaut', 'Подключается'],
-  ready: ['Ready', 'Bereit', 'Готов'],
-  failing: ['Failing', 'Gestört', 'Сбой'],
+  connecting: ['Connecting', 'Verbindung wird aufgebaut', 'Подключается', 'Conectando'],
+  ready: ['Ready', 'Bereit', 'Готов', 'Listo'],
+  failing: ['Failing', 'Gestört', 'Сбой', 'Con fallos'],
 });
 
 export function SmsProviderForm(props: DocumentFormProps): VNode {

@@ -24,22 +24,25 @@ import { DeletionTable, TenantDeletions, confirmTenantDeletion, useTenantDeletio
 import { addLabels, pageTitles } from './titles.ts';
 
 const t = defineMessages({
-  firstAdmin: ['First administrator', 'Erster Administrator', 'Первый администратор'],
-  adminName: ['Full name', 'Vollständiger Name', 'Полное имя'],
+  firstAdmin: ['First administrator', 'Erster Administrator', 'Первый администратор', 'Primer administrador'],
+  adminName: ['Full name', 'Vollständiger Name', 'Полное имя', 'Nombre completo'],
   passwordHelp: [
     'Pass it on safely, and ask the administrator to change it after the first login.',
     'Geben Sie es sicher weiter, und bitten Sie den Administrator, es nach der ersten Anmeldung zu ändern.',
     'Передайте пароль безопасным способом и попросите администратора сменить его после первого входа.',
+    'Entréguela de forma segura y pida al administrador que la cambie tras iniciar sesión por primera vez.',
   ],
   isolation: [
     'You cannot see or change a tenant’s users, settings and calls after it has been created.',
     'Nach dem Anlegen können Sie Benutzer, Einstellungen und Anrufe eines Mandanten weder sehen noch ändern.',
     'После создания арендатора вы не сможете видеть и менять его пользователей, настройки и звонки.',
+    'Una vez creada una organización, usted no puede ver ni cambiar sus usuarios, ajustes y llamadas.',
   ],
   created: [
     (login: string) => `The tenant was created. Its administrator logs in as “${login}”.`,
     (login: string) => `Der Mandant wurde angelegt. Sein Administrator meldet sich als „${login}“ an.`,
     (login: string) => `Арендатор создан. Его администратор входит с логином «${login}».`,
+    (login: string) => `Se creó la organización. Su administrador inicia sesión como «${login}».`,
   ],
 });
 

@@ -20,41 +20,55 @@ const DIGITS_MIN = 7;
 const REFRESH_MS = 120_000;
 
 const t = defineMessages({
-  title: ['Call forwarding', 'Rufumleitung', 'Переадресация'],
-  off: ['Off', 'Aus', 'Выключена'],
-  setUp: ['Forward to mobile', 'Aufs Handy umleiten', 'На мобильный'],
-  change: ['Change', 'Ändern', 'Изменить'],
-  turnOff: ['Turn off', 'Ausschalten', 'Выключить'],
-  number: ['Mobile number', 'Handynummer', 'Номер мобильного'],
-  when: ['Forward', 'Umleiten', 'Переадресовывать'],
-  ringTime: ['Ring my phone first for', 'Mein Telefon klingelt zuerst', 'Сначала звонить мне'],
-  seconds: [(count: number) => `${count} seconds`, (count: number) => `${count} Sekunden`, (count: number) => `${count} с`],
+  title: ['Call forwarding', 'Rufumleitung', 'Переадресация', 'Desvío de llamadas'],
+  off: ['Off', 'Aus', 'Выключена', 'Desactivado'],
+  setUp: ['Forward to mobile', 'Aufs Handy umleiten', 'На мобильный', 'Desviar al móvil'],
+  change: ['Change', 'Ändern', 'Изменить', 'Cambiar'],
+  turnOff: ['Turn off', 'Ausschalten', 'Выключить', 'Desactivar'],
+  number: ['Mobile number', 'Handynummer', 'Номер мобильного', 'Número de móvil'],
+  when: ['Forward', 'Umleiten', 'Переадресовывать', 'Desviar'],
+  ringTime: ['Ring my phone first for', 'Mein Telefon klingelt zuerst', 'Сначала звонить мне', 'Llamar antes a mi teléfono durante'],
+  seconds: [
+    (count: number) => `${count} seconds`,
+    (count: number) => `${count} Sekunden`,
+    (count: number) => `${count} с`,
+    (count: number) => `${count} ${count === 1 ? 'segundo' : 'segundos'}`,
+  ],
   scope: [
     'This applies to calls to your own number, from colleagues and transferred to you. Calls from queues are never forwarded.',
     'Das gilt für Anrufe an Ihre eigene Nummer, von Kollegen und für Weiterleitungen an Sie. Anrufe aus Warteschlangen werden nie umgeleitet.',
     'Это относится к звонкам на ваш номер, от коллег и переведённым на вас. Звонки из очередей не переадресуются.',
+    'Se aplica a las llamadas a su propio número, a las de sus compañeros y a las que le transfieran. Las llamadas de las colas nunca se desvían.',
   ],
   incomplete: [
     'Enter a complete phone number. Calls cannot be forwarded to extensions, short numbers or emergency numbers.',
     'Geben Sie eine vollständige Rufnummer ein. Zu Durchwahlen, Kurzwahlen und Notrufnummern kann nicht umgeleitet werden.',
     'Введите полный номер телефона. Переадресация на внутренние, короткие и экстренные номера невозможна.',
+    'Escriba un número de teléfono completo. No se pueden desviar llamadas a extensiones, números cortos ni números de emergencia.',
   ],
   notAllowed: [
     'You may not forward calls to this number. Premium-rate numbers are never allowed. For any other number, ask your administrator for the permission to dial it.',
     'Sie dürfen nicht zu dieser Nummer umleiten. Mehrwertnummern sind nie erlaubt. Bitten Sie für andere Nummern Ihren Administrator um die Wahlberechtigung.',
     'Переадресация на этот номер не разрешена. Платные номера запрещены всегда. Для других номеров попросите у администратора право звонить на них.',
+    'No puede desviar llamadas a este número. Los números de tarifa especial nunca se permiten. Para cualquier otro, pida a su administrador permiso para marcarlo.',
   ],
   noLongerAllowed: [
     'No calls are forwarded, because you may no longer dial this number.',
     'Es wird nichts umgeleitet, weil Sie diese Nummer nicht mehr wählen dürfen.',
     'Звонки не переадресуются, потому что вам больше нельзя звонить на этот номер.',
+    'No se desvía ninguna llamada porque ya no tiene permiso para marcar este número.',
   ],
 });
 
 const whenLabels = defineMessages({
-  MOBILE_WHEN_ALWAYS: ['Always', 'Immer', 'Всегда'],
-  MOBILE_WHEN_UNANSWERED: ['If I do not answer, am busy or offline', 'Wenn ich nicht annehme, besetzt oder offline bin', 'Если я не отвечаю, занят или не в сети'],
-  MOBILE_WHEN_UNREACHABLE: ['Only while I am offline', 'Nur wenn ich offline bin', 'Только когда я не в сети'],
+  MOBILE_WHEN_ALWAYS: ['Always', 'Immer', 'Всегда', 'Siempre'],
+  MOBILE_WHEN_UNANSWERED: [
+    'If I do not answer, am busy or offline',
+    'Wenn ich nicht annehme, besetzt oder offline bin',
+    'Если я не отвечаю, занят или не в сети',
+    'Si no contesto, estoy en otra llamada o sin conexión',
+  ],
+  MOBILE_WHEN_UNREACHABLE: ['Only while I am offline', 'Nur wenn ich offline bin', 'Только когда я не в сети', 'Solo cuando estoy sin conexión'],
 });
 
 /** The card is missing for an agent who may dial no external number, and until the cluster supports forwarding. */

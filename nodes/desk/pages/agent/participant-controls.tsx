@@ -10,11 +10,12 @@ import { partySelector } from './conference.ts';
 import { t as desk } from './messages.ts';
 
 const t = defineMessages({
-  drop: ['Drop', 'Trennen', 'Отключить'],
+  drop: ['Drop', 'Trennen', 'Отключить', 'Desconectar'],
   dropCustomer: [
     'The call with this participant ends. You stay connected to everyone you consulted.',
     'Das Gespräch mit diesem Teilnehmer endet. Sie bleiben mit allen hinzugezogenen Teilnehmern verbunden.',
     'Разговор с этим участником завершится. Вы останетесь на связи со всеми, кого подключили.',
+    'La llamada con este participante finaliza. Usted sigue en línea con todas las personas a las que consultó.',
   ],
 });
 

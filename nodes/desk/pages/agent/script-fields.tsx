@@ -9,11 +9,16 @@ import { SAVE_DELAY_MS, storedAnswer, typedAnswer, type DispositionDrafts, type 
 const ANSWER_LENGTH_MAX = 200;
 
 const t = defineMessages({
-  required: ['required', 'Pflichtangabe', 'обязательно'],
-  otherQueue: ['from another queue', 'aus anderer Warteschlange', 'из другой очереди'],
-  yes: ['Yes', 'Ja', 'Да'],
-  no: ['No', 'Nein', 'Нет'],
-  notANumber: ['Not saved. Enter a number, such as 42 or 19.90.', 'Nicht gespeichert. Geben Sie eine Zahl ein, etwa 42 oder 19,90.', 'Не сохранено. Введите число, например 42 или 19,90.'],
+  required: ['required', 'Pflichtangabe', 'обязательно', 'obligatorio'],
+  otherQueue: ['from another queue', 'aus anderer Warteschlange', 'из другой очереди', 'de otra cola'],
+  yes: ['Yes', 'Ja', 'Да', 'Sí'],
+  no: ['No', 'Nein', 'Нет', 'No'],
+  notANumber: [
+    'Not saved. Enter a number, such as 42 or 19.90.',
+    'Nicht gespeichert. Geben Sie eine Zahl ein, etwa 42 oder 19,90.',
+    'Не сохранено. Введите число, например 42 или 19,90.',
+    'No se guardó. Escriba un número, como 42 o 19.90.',
+  ],
 });
 
 export default function ScriptFields({ store, draft }: { store: DispositionDrafts, draft: Draft }): VNode {

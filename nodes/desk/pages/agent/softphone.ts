@@ -8,16 +8,41 @@ import { Phone } from '../phone/phone.js';
 import { showError } from '../ui/errors.tsx';
 
 const t = defineMessages({
-  needsHttps: ['The browser phone requires HTTPS. Open this page over HTTPS or use an external phone.', 'Das Browser-Telefon benötigt HTTPS. Öffnen Sie die Seite über HTTPS oder verwenden Sie ein externes Telefon.', 'Для веб-телефона нужен HTTPS. Откройте страницу по HTTPS или используйте внешний телефон.'],
-  noAudio: ['The call ended because there was no audio connection.', 'Der Anruf wurde beendet, weil keine Audioverbindung bestand.', 'Звонок завершён, так как не было аудиосоединения.'],
-  busy: ['The line is busy.', 'Besetzt.', 'Занято.'],
-  noAnswer: ['No answer.', 'Keine Antwort.', 'Нет ответа.'],
-  unknownNumber: ['This number does not exist.', 'Diese Rufnummer ist nicht vergeben.', 'Номер не существует.'],
-  forbidden: ['You do not have permission to call this number.', 'Sie sind nicht berechtigt, diese Nummer anzurufen.', 'У вас нет прав для звонка на этот номер.'],
-  declined: ['The call was declined.', 'Der Anruf wurde abgelehnt.', 'Вызов отклонён.'],
-  callerIdBlocked: ['The call was blocked as unwanted. Your caller ID may be on a spam list.', 'Der Anruf wurde als unerwünscht gesperrt. Ihre Rufnummer steht vielleicht auf einer Spam-Liste.', 'Вызов заблокирован как нежелательный. Возможно, ваш номер попал в спам-список.'],
-  carrierRefused: ['The carrier did not accept the call.', 'Der Netzbetreiber hat den Anruf nicht angenommen.', 'Оператор связи не принял вызов.'],
-  callFailed: ['The call failed.', 'Der Anruf ist fehlgeschlagen.', 'Не удалось выполнить звонок.'],
+  needsHttps: [
+    'The browser phone requires HTTPS. Open this page over HTTPS or use an external phone.',
+    'Das Browser-Telefon benötigt HTTPS. Öffnen Sie die Seite über HTTPS oder verwenden Sie ein externes Telefon.',
+    'Для веб-телефона нужен HTTPS. Откройте страницу по HTTPS или используйте внешний телефон.',
+    'El teléfono web requiere HTTPS. Abra esta página con HTTPS o use un teléfono externo.',
+  ],
+  noAudio: [
+    'The call ended because there was no audio connection.',
+    'Der Anruf wurde beendet, weil keine Audioverbindung bestand.',
+    'Звонок завершён, так как не было аудиосоединения.',
+    'La llamada finalizó porque no había conexión de audio.',
+  ],
+  busy: ['The line is busy.', 'Besetzt.', 'Занято.', 'La línea está ocupada.'],
+  noAnswer: ['No answer.', 'Keine Antwort.', 'Нет ответа.', 'Sin respuesta.'],
+  unknownNumber: ['This number does not exist.', 'Diese Rufnummer ist nicht vergeben.', 'Номер не существует.', 'Este número no existe.'],
+  forbidden: [
+    'You do not have permission to call this number.',
+    'Sie sind nicht berechtigt, diese Nummer anzurufen.',
+    'У вас нет прав для звонка на этот номер.',
+    'No tiene permiso para llamar a este número.',
+  ],
+  declined: ['The call was declined.', 'Der Anruf wurde abgelehnt.', 'Вызов отклонён.', 'La llamada fue rechazada.'],
+  callerIdBlocked: [
+    'The call was blocked as unwanted. Your caller ID may be on a spam list.',
+    'Der Anruf wurde als unerwünscht gesperrt. Ihre Rufnummer steht vielleicht auf einer Spam-Liste.',
+    'Вызов заблокирован как нежелательный. Возможно, ваш номер попал в спам-список.',
+    'La llamada se bloqueó como no deseada. Puede que su ID de llamante esté en una lista de spam.',
+  ],
+  carrierRefused: [
+    'The carrier did not accept the call.',
+    'Der Netzbetreiber hat den Anruf nicht angenommen.',
+    'Оператор связи не принял вызов.',
+    'El proveedor de telefonía no aceptó la llamada.',
+  ],
+  callFailed: ['The call failed.', 'Der Anruf ist fehlgeschlagen.', 'Не удалось выполнить звонок.', 'La llamada falló.'],
 });
 
 /** The gateways' WebSocket URLs, which the desk server writes into the page. */

@@ -7,7 +7,7 @@ import { defineMessages } from '../i18n.ts';
 import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 
-const t = defineMessages({ play: ['Play', 'Abspielen', 'Прослушать'] });
+const t = defineMessages({ play: ['Play', 'Abspielen', 'Прослушать', 'Reproducir'] });
 
 /** A play button, and the audio player that it reveals. The audio is downloaded only when the button is pressed. */
 export function VoicemailPlayer({ voicemail }: { voicemail: Pick<VoicemailInfo, 'id' | 'caller'> }): VNode {

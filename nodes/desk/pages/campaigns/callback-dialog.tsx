@@ -14,16 +14,22 @@ import { Field, SelectField, TextField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
 
 const t = defineMessages({
-  schedule: ['Schedule', 'Planen', 'Запланировать'],
-  title: [(party: string) => `Callback: ${party}`, (party: string) => `Rückruf: ${party}`, (party: string) => `Обратный звонок: ${party}`],
-  time: ['Date and time', 'Datum und Uhrzeit', 'Дата и время'],
+  schedule: ['Schedule', 'Planen', 'Запланировать', 'Programar'],
+  title: [
+    (party: string) => `Callback: ${party}`,
+    (party: string) => `Rückruf: ${party}`,
+    (party: string) => `Обратный звонок: ${party}`,
+    (party: string) => `Devolución de llamada: ${party}`,
+  ],
+  time: ['Date and time', 'Datum und Uhrzeit', 'Дата и время', 'Fecha y hora'],
   timeHelp: [
     (zone: string) => `In ${zone}. The contact is called only within the calling hours, while the campaign runs.`,
     (zone: string) => `In ${zone}. Der Kontakt wird nur innerhalb der Anrufzeiten angerufen, solange die Kampagne läuft.`,
     (zone: string) => `Пояс ${zone}. Звонок состоится только в часы обзвона и при запущенной кампании.`,
+    (zone: string) => `Zona horaria: ${zone}. Solo se llama al contacto dentro del horario de llamadas y mientras la campaña esté en curso.`,
   ],
-  anyAgent: ['Any agent', 'Beliebiger Agent', 'Любой оператор'],
-  scheduled: ['The callback was scheduled.', 'Der Rückruf wurde geplant.', 'Обратный звонок запланирован.'],
+  anyAgent: ['Any agent', 'Beliebiger Agent', 'Любой оператор', 'Cualquier agente'],
+  scheduled: ['The callback was scheduled.', 'Der Rückruf wurde geplant.', 'Обратный звонок запланирован.', 'Se programó la devolución de llamada.'],
 });
 
 interface CallbackOptions {

@@ -11,20 +11,22 @@ import { common } from '../ui/messages.ts';
 import { t } from './messages.ts';
 
 export const contactTexts = defineMessages({
-  edit: ['Edit contact', 'Kontakt bearbeiten', 'Изменить контакт'],
-  remove: ['Remove contact', 'Kontakt entfernen', 'Удалить контакт'],
+  edit: ['Edit contact', 'Kontakt bearbeiten', 'Изменить контакт', 'Editar contacto'],
+  remove: ['Remove contact', 'Kontakt entfernen', 'Удалить контакт', 'Quitar contacto'],
   removeHelp: [
     'This campaign will not call or text the contact again. Its attempts stay in the reports. To block the number in every campaign, use the do-not-call list.',
     'Diese Kampagne ruft den Kontakt nicht mehr an und sendet ihm keine SMS. Seine Versuche bleiben in den Berichten. Die Sperrliste sperrt die Nummer für alle Kampagnen.',
     'Кампания больше не будет звонить и писать этому контакту. Попытки останутся в отчётах. Чтобы заблокировать номер во всех кампаниях, используйте стоп-лист.',
+    'Esta campaña no volverá a llamar ni a enviar SMS al contacto. Sus intentos permanecen en los informes. Para bloquear el número en todas las campañas, use la lista de no llamar.',
   ],
-  numbers: ['Phone numbers', 'Rufnummern', 'Номера телефонов'],
-  numbersHelp: ['Up to five, separated by commas.', 'Bis zu fünf, durch Kommas getrennt.', 'До пяти номеров через запятую.'],
-  timeZone: ['Time zone', 'Zeitzone', 'Часовой пояс'],
+  numbers: ['Phone numbers', 'Rufnummern', 'Номера телефонов', 'Números de teléfono'],
+  numbersHelp: ['Up to five, separated by commas.', 'Bis zu fünf, durch Kommas getrennt.', 'До пяти номеров через запятую.', 'Hasta cinco, separados por comas.'],
+  timeZone: ['Time zone', 'Zeitzone', 'Часовой пояс', 'Zona horaria'],
   timeZoneHelp: [
     'For example America/Chicago. If empty, it follows from the numbers.',
     'Zum Beispiel Europe/Berlin. Ohne Angabe ergibt sie sich aus den Rufnummern.',
     'Например, Europe/Moscow. Если пусто, определяется по номерам.',
+    'Por ejemplo, America/Chicago. Si se deja vacía, se deduce de los números.',
   ],
 });
 

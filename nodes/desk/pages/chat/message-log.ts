@@ -3,7 +3,7 @@ import type { ChatMessage } from '../api/types.ts';
 import type { Outgoing } from './chat-storage.ts';
 import { button, element, icon } from './elements.ts';
 import type { VisitorChat } from './visitor-chat.ts';
-import { fill, type Texts } from './widget-texts.ts';
+import { fill, languageOf, type Texts } from './widget-texts.ts';
 
 /** A URL without the punctuation that follows it in a sentence. */
 const LINK = /(https?:\/\/[^\s<>"]*[^\s<>".,;:!?)])/;
@@ -54,7 +54,7 @@ export class MessageLog {
       button({ 'aria-label': fill(texts.download, name) }, () => { void this.download(number, index, name); }, icon('file'), name)));
     const sent = new Date(Number(sent_ms));
     const isToday = sent.toDateString() === new Date().toDateString();
-    const locale = navigator.languages.find((tag) => tag.startsWith(this.language)) ?? this.language;
+    const locale = navigator.languages.find((tag) => languageOf(tag) === this.language) ?? this.language;
     const time = sent.toLocaleString(locale, { dateStyle: isToday ? undefined : 'medium', timeStyle: 'short' });
     const isAgent = kind === 'agent';
     return row(kind, [...isAgent ? withLinks(text) : [text], ...files], `${isAgent ? agent || texts.agent : texts.you} · ${time}`);

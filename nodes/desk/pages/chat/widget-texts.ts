@@ -140,12 +140,63 @@ const RUSSIAN: Texts = {
   rated: 'Спасибо за оценку.',
 };
 
-const TEXTS: Record<string, Texts> = { en: ENGLISH, de: GERMAN, ru: RUSSIAN };
+const SPANISH: Texts = {
+  title: 'Chat',
+  open: 'Abrir el chat',
+  unread: 'mensajes sin leer: {}',
+  minimise: 'Minimizar el chat',
+  greeting: '¡Hola! ¿En qué podemos ayudarle?',
+  afterHours: 'Estamos fuera del horario de atención. Deje un mensaje y le responderemos.',
+  leftEmail: 'Gracias. Le responderemos por correo.',
+  queuedAfterHours: 'Estamos fuera del horario de atención. Le responderemos aquí cuando volvamos.',
+  queued: 'Esperando a un agente',
+  unstaffed: 'No hay nadie disponible ahora. Deje un mensaje y le responderemos por correo.',
+  leaveEmail: 'Recibir la respuesta por correo',
+  byEmail: 'Deje un mensaje y le responderemos por correo.',
+  agentBusy: '{} está en una llamada y puede tardar un poco en responder',
+  position: 'Su posición en la cola: {}',
+  active: 'Le atiende {}',
+  connected: 'Le atiende un agente',
+  typing: '{} está escribiendo…',
+  ended: 'El chat ha finalizado',
+  offline: 'Sin conexión. Reintentando…',
+  busy: 'El chat está saturado. Reintentando…',
+  identity: 'No se pudo confirmar su sesión. Vuelva a cargar la página.',
+  messages: 'Mensajes',
+  you: 'Usted',
+  agent: 'Agente',
+  sending: 'Enviando…',
+  failed: 'No enviado',
+  name: 'Nombre',
+  email: 'Correo electrónico',
+  message: 'Mensaje',
+  send: 'Enviar',
+  attach: 'Adjuntar un archivo',
+  download: 'Descargar {}',
+  downloadFailed: 'No se pudo descargar el archivo.',
+  fileSize: 'Elija un archivo de hasta {} MB que no esté vacío.',
+  tooLong: 'Acorte su mensaje a {} caracteres.',
+  end: 'Finalizar el chat',
+  confirmEnd: '¿Desea finalizar este chat?',
+  cancel: 'Cancelar',
+  newChat: 'Iniciar un nuevo chat',
+  scale: '1 es malo y 5 es excelente.',
+  comment: 'Comentario (opcional)',
+  rate: 'Enviar valoración',
+  rated: 'Gracias por su valoración.',
+};
 
-/** Returns the first of these language tags that the widget has, with its texts. */
+const TEXTS = new Map([['en', ENGLISH], ['de', GERMAN], ['ru', RUSSIAN], ['es', SPANISH]]);
+
+/** Returns the primary subtag of a BCP 47 tag. Some websites separate the subtags with an underscore, as in `es_MX`. */
+export function languageOf(tag = ''): string {
+  return tag.replace(/[-_].*/, '').toLowerCase();
+}
+
+/** Returns the language of the first of these tags that the widget has, with its texts. */
 export function chooseLanguage(tags: (string | undefined)[]): { language: string; texts: Texts } {
-  const language = tags.map((tag) => tag?.slice(0, 2).toLowerCase()).find((code) => code && code in TEXTS) ?? 'en';
-  return { language, texts: TEXTS[language] ?? ENGLISH };
+  const language = tags.map(languageOf).find((code) => TEXTS.has(code)) ?? 'en';
+  return { language, texts: TEXTS.get(language) ?? ENGLISH };
 }
 
 export function fill(text: string, value: string | number): string {

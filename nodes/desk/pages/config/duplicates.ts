@@ -7,20 +7,22 @@ import { kindLabel } from './labels.ts';
 import { asText, type ConfigDocument } from './values.ts';
 
 const t = defineMessages({
-  nameInUse: ['This name is already in use', 'Dieser Name ist bereits vergeben', 'Это имя уже занято'],
+  nameInUse: ['This name is already in use', 'Dieser Name ist bereits vergeben', 'Это имя уже занято', 'Este nombre ya está en uso'],
   namesake: [
     (entry: string) => `${entry} already exists. Your staff could confuse two entries with the same name.`,
     (entry: string) => `${entry} gibt es bereits. Ihr Personal könnte zwei Einträge mit demselben Namen verwechseln.`,
     (entry: string) => `${entry} уже существует. Сотрудники могут перепутать две записи с одинаковым именем.`,
+    (entry: string) => `${entry} ya existe. Su personal podría confundir dos entradas con el mismo nombre.`,
   ],
-  useAnyway: ['Use the name anyway', 'Namen trotzdem verwenden', 'Всё равно использовать'],
-  numberExists: ['You already have this phone number', 'Diese Rufnummer haben Sie bereits', 'Этот номер у вас уже есть'],
+  useAnyway: ['Use the name anyway', 'Namen trotzdem verwenden', 'Всё равно использовать', 'Usar el nombre de todos modos'],
+  numberExists: ['You already have this phone number', 'Diese Rufnummer haben Sie bereits', 'Этот номер у вас уже есть', 'Ya tiene este número de teléfono'],
   sameNumber: [
     (number: string) => `This is the same phone number as ${number}. A second entry can take over its calls. To change where the calls go, edit ${number} instead.`,
     (number: string) => `Dies ist dieselbe Rufnummer wie ${number}. Ein zweiter Eintrag kann ihre Anrufe übernehmen. Um das Ziel der Anrufe zu ändern, bearbeiten Sie stattdessen ${number}.`,
     (number: string) => `Это тот же номер, что и ${number}. Вторая запись может перехватить его звонки. Чтобы изменить направление звонков, отредактируйте ${number}.`,
+    (number: string) => `Es el mismo número de teléfono que ${number}. Una segunda entrada puede quedarse con sus llamadas. Para cambiar adónde van las llamadas, edite ${number}.`,
   ],
-  addAnyway: ['Add anyway', 'Trotzdem hinzufügen', 'Всё равно добавить'],
+  addAnyway: ['Add anyway', 'Trotzdem hinzufügen', 'Всё равно добавить', 'Agregar de todos modos'],
 });
 
 /** The kinds whose display names may well repeat: people, and phone numbers, which lists show by their digits. */

@@ -43,8 +43,8 @@ export function fieldLabel({ section, key }: FieldId): string {
 export function fieldHelp(field: FieldSchema): string {
   const id = `${field.section}.${field.key}`;
   const english = plainHelp(field.section, field.help);
-  const [german, russian] = REFERENCE_HELP[id] ?? [english, english];
-  return translate(FIELD_HELP, id, field.key) ?? inUserLanguage([english, german, russian]);
+  const translated = REFERENCE_HELP[id];
+  return translate(FIELD_HELP, id, field.key) ?? (translated ? inUserLanguage([english, ...translated]) : english);
 }
 
 /** Returns the label of an enum value. */

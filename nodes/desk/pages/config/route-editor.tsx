@@ -8,9 +8,9 @@ import { FieldList } from './structure-editors.tsx';
 import { asMapping } from './values.ts';
 
 const targetLabels = defineMessages({
-  queue: ['A queue', 'Eine Warteschlange', 'В очередь'],
-  flow: ['An IVR flow', 'Ein IVR-Ablauf', 'В сценарий IVR'],
-  agent: ['One agent (direct line)', 'Ein Agent (Durchwahl)', 'Оператору (прямой номер)'],
+  queue: ['A queue', 'Eine Warteschlange', 'В очередь', 'Una cola'],
+  flow: ['An IVR flow', 'Ein IVR-Ablauf', 'В сценарий IVR', 'Un flujo IVR'],
+  agent: ['One agent (direct line)', 'Ein Agent (Durchwahl)', 'Оператору (прямой номер)', 'Un agente (línea directa)'],
 });
 
 type Target = keyof typeof targetLabels;

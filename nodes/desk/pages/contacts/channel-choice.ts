@@ -6,8 +6,8 @@ import { defineMessages } from '../i18n.ts';
 import type { Choices } from '../ui/names.ts';
 
 export const t = defineMessages({
-  channel: ['Channel', 'Kanal', 'Канал'],
-  allChannels: ['All channels', 'Alle Kanäle', 'Все каналы'],
+  channel: ['Channel', 'Kanal', 'Канал', 'Canal'],
+  allChannels: ['All channels', 'Alle Kanäle', 'Все каналы', 'Todos los canales'],
 });
 
 const TEXT_CHANNELS = ['chat', 'sms', 'email'] as const;

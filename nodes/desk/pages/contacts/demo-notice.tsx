@@ -15,6 +15,7 @@ const t = defineMessages({
     (date: string) => `Demo data: the history up to ${date} includes generated calls, agent activity and evaluations. Generated calls have no recordings.`,
     (date: string) => `Demodaten: Der Verlauf bis ${date} enthält generierte Anrufe, Agentenzeiten und Bewertungen. Generierte Anrufe haben keine Aufzeichnung.`,
     (date: string) => `Демоданные: история по ${date} содержит сгенерированные звонки, активность операторов и оценки. У сгенерированных звонков нет записей.`,
+    (date: string) => `Datos de demostración: el historial hasta el ${date} incluye llamadas, actividad de agentes y evaluaciones generadas. Las llamadas generadas no tienen grabación.`,
   ],
 });
 

@@ -5,10 +5,10 @@ import { defineMessages } from '../i18n.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
 
 export const channelLabels = defineMessages({
-  CHANNEL_VOICE: ['Voice', 'Telefon', 'Телефон'],
-  CHANNEL_CHAT: ['Chat', 'Chat', 'Чат'],
-  CHANNEL_SMS: ['SMS', 'SMS', 'SMS'],
-  CHANNEL_EMAIL: ['E-mail', 'E-Mail', 'Эл. почта'],
+  CHANNEL_VOICE: ['Voice', 'Telefon', 'Телефон', 'Voz'],
+  CHANNEL_CHAT: ['Chat', 'Chat', 'Чат', 'Chat'],
+  CHANNEL_SMS: ['SMS', 'SMS', 'SMS', 'SMS'],
+  CHANNEL_EMAIL: ['E-mail', 'E-Mail', 'Эл. почта', 'Correo'],
 });
 
 const ICONS: Record<Channel, IconName> = { CHANNEL_VOICE: 'phone', CHANNEL_CHAT: 'talk', CHANNEL_SMS: 'mobile', CHANNEL_EMAIL: 'mail' };

@@ -35,7 +35,7 @@ export function Deviations({ search }: { search: string }): VNode | null {
     { title: t.deviation, value: (row) => labelOf(deviationLabels, row.kind), render: (row) => <span class="badge warning">{labelOf(deviationLabels, row.kind)}</span> },
     { title: t.scheduled, value: (row) => activityLabel(row.activity) || '–' },
     { title: common.status, value: ({ state, reason }) => labelOf(stateLabels, state) + (reason && reason !== 'break' ? `: ${labelOf(reasonLabels, reason)}` : '') },
-    { title: common.time, numeric: true, value: (row) => -row.since_ms, render: (row) => <Timer sinceMs={row.since_ms} /> },
+    { title: common.elapsed, numeric: true, value: (row) => -row.since_ms, render: (row) => <Timer sinceMs={row.since_ms} /> },
   ];
   return (
     <section class="card" aria-label={t.outOfAdherence}>

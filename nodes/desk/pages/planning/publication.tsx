@@ -15,27 +15,40 @@ import { slowRequest, type Filters } from './filters.tsx';
 import { withinHorizon } from './period.ts';
 
 export const t = defineMessages({
-  publish: ['Publish', 'Veröffentlichen', 'Опубликовать'],
-  publishAll: ['Publish all', 'Alle veröffentlichen', 'Опубликовать все'],
+  publish: ['Publish', 'Veröffentlichen', 'Опубликовать', 'Publicar'],
+  publishAll: ['Publish all', 'Alle veröffentlichen', 'Опубликовать все', 'Publicar todo'],
   help: [
     (first: string, last: string) => `This keeps the forecast from ${first} to ${last} as it is now. Once a day has passed, it shows this forecast and its error. You can publish a day again until it begins.`,
     (first: string, last: string) => `Die Prognose von ${first} bis ${last} wird so gespeichert, wie sie jetzt ist. Vergangene Tage zeigen dann diese Prognose und ihren Fehler. Bis ein Tag beginnt, können Sie ihn erneut veröffentlichen.`,
     (first: string, last: string) => `Прогноз с ${first} по ${last} сохранится в нынешнем виде. Для прошедших дней будут показаны этот прогноз и его ошибка. Пока день не начался, его можно опубликовать заново.`,
+    (first: string, last: string) => `Se conserva el pronóstico del ${first} al ${last} tal como está ahora. Cuando un día haya pasado, mostrará este pronóstico y su error. Puede volver a publicar un día hasta que empiece.`,
   ],
-  done: ['The forecast was published.', 'Die Prognose wurde veröffentlicht.', 'Прогноз опубликован.'],
-  todayStays: ['Today keeps its earlier forecast.', 'Für heute bleibt die frühere Prognose gültig.', 'На сегодня остаётся прежний прогноз.'],
+  done: ['The forecast was published.', 'Die Prognose wurde veröffentlicht.', 'Прогноз опубликован.', 'Se publicó el pronóstico.'],
+  todayStays: [
+    'Today keeps its earlier forecast.',
+    'Für heute bleibt die frühere Prognose gültig.',
+    'На сегодня остаётся прежний прогноз.',
+    'Hoy conserva su pronóstico anterior.',
+  ],
   doneForAll: [
     (queues: string, skipped: string) => `Queues published: ${queues}. Queues without a forecast: ${skipped}.`,
     (queues: string, skipped: string) => `Veröffentlichte Warteschlangen: ${queues}. Ohne Prognose: ${skipped}.`,
     (queues: string, skipped: string) => `Опубликовано очередей: ${queues}. Без прогноза: ${skipped}.`,
+    (queues: string, skipped: string) => `Colas publicadas: ${queues}. Colas sin pronóstico: ${skipped}.`,
   ],
-  published: ['Published forecast', 'Veröffentlichte Prognose', 'Опубликованный прогноз'],
-  publishedOn: [(date: string) => `Published ${date}`, (date: string) => `Veröffentlicht: ${date}`, (date: string) => `Опубликован ${date}`],
-  publishedError: ['Error of published forecasts', 'Fehler der veröffentlichten Prognosen', 'Ошибка опубликованных прогнозов'],
+  published: ['Published forecast', 'Veröffentlichte Prognose', 'Опубликованный прогноз', 'Pronóstico publicado'],
+  publishedOn: [
+    (date: string) => `Published ${date}`,
+    (date: string) => `Veröffentlicht: ${date}`,
+    (date: string) => `Опубликован ${date}`,
+    (date: string) => `Publicado el ${date}`,
+  ],
+  publishedError: ['Error of published forecasts', 'Fehler der veröffentlichten Prognosen', 'Ошибка опубликованных прогнозов', 'Error de los pronósticos publicados'],
   publishedErrorHelp: [
     'The forecasts that were published in the last year, with their adjustments, by how far ahead they were.',
     'Die im letzten Jahr veröffentlichten Prognosen samt Anpassungen, nach ihrem Vorlauf.',
     'Прогнозы, опубликованные за последний год, с поправками, по сроку упреждения.',
+    'Los pronósticos publicados en el último año, con sus ajustes, según su antelación.',
   ],
 });
 

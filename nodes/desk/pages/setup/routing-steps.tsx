@@ -13,7 +13,7 @@ import { newCentre, withUsualDenyList } from '../config/new-centre.ts';
 import { countries } from '../config/scalar-editors.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { asList, asMapping, asText, withKey, type ConfigDocument, type ConfigMapping } from '../config/values.ts';
-import { language, locale } from '../i18n.ts';
+import { countryOf, language, locale } from '../i18n.ts';
 import { languageName } from '../prompts/languages.ts';
 import { useApp } from '../shell/app-context.ts';
 import { navigate, routeTo, useRoute } from '../shell/router.ts';
@@ -27,7 +27,7 @@ import { StepForm, useStepEditor, type StepProps } from './step-form.tsx';
 import { proposedZone, zonesOf } from './time-zones.ts';
 
 /** The languages of the built-in prompts. */
-const PROMPT_LANGUAGES = ['en', 'de', 'fr', 'ru'];
+const PROMPT_LANGUAGES = ['en', 'de', 'es', 'fr', 'ru'];
 const OFFICE_HOURS = FORM_LAYOUTS.Schedule?.initial?.hours;
 const ALWAYS_OPEN = 'mon-sun 00:00-24:00';
 const TITLE_CHARS_MAX = 100;
@@ -53,7 +53,7 @@ function LocationForm({ setup, onNext, settings }: StepProps & { settings: Confi
   const { session, refreshSession } = useApp();
   const editor = useStepEditor('Centre', setup.centre, {
     initial: { ...newCentre(session), ...settings, language },
-    suggest: (centre) => withUsualDenyList(setup.centre, centre, { country: new Intl.Locale(locale).region, zone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...centre }),
+    suggest: (centre) => withUsualDenyList(setup.centre, centre, { country: countryOf(locale), zone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...centre }),
     validate: (centre) => new Map(['country', 'zone'].filter((key) => !centre[key]).map((key) => [key, editorText.required])),
     // The session contains the time zone.
     onSaved: () => withErrorToast(refreshSession),

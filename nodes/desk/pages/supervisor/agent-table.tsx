@@ -61,7 +61,7 @@ export function AgentTable({ filter, title = common.agents, emptyText = t.noAgen
   const essentials: LiveColumn<DeskAgent>[] = [
     { title: common.agent, order: 'VIEW_COLUMN_TITLE', value: titleOf, render: (agent) => <AgentLink name={agent.name} title={distinctTitleOf(agent, live.view(AGENTS_VIEW).page?.agents)} /> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateLabel, render: status },
-    { title: common.time, order: 'VIEW_COLUMN_DURATION', value: (agent) => agent.since_ms, render: time, numeric: true },
+    { title: common.elapsed, order: 'VIEW_COLUMN_DURATION', value: (agent) => agent.since_ms, render: time, numeric: true },
   ];
   const columns: LiveColumn<DeskAgent>[] = isCompact ? essentials : [
     ...essentials,

@@ -53,7 +53,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
   const columns: LiveColumn<DeskCall>[] = [
     { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
-    { title: common.time, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={alerts.callSeverity(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
+    { title: common.elapsed, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={alerts.callSeverity(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
     { title: common.queue, order: 'VIEW_COLUMN_QUEUE', value: queueOf, render: (call) => <QueueLink name={call.queue} /> },
     { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf, render: (call) => <AgentLink name={agentOf(call)} title={live.titles.of(agentOf(call))} /> },
     { title: t.priority, order: 'VIEW_COLUMN_PRIORITY', value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },

@@ -59,7 +59,7 @@ function OpenConversations({ queue, agent }: Scope): VNode {
     { title: t.customer, render: ({ live, customer }) => live && <ConversationLink id={live.id} channel={live.channel} customer={customer} /> },
     { title: t.subject, render: ({ subject }) => <Subject subject={subject} /> },
     { title: common.status, render: ({ live }) => live && conversationStates[live.state] },
-    { title: common.time, render: ({ live }) => <Timer sinceMs={live?.since_ms} />, numeric: true },
+    { title: common.elapsed, render: ({ live }) => <Timer sinceMs={live?.since_ms} />, numeric: true },
     { title: t.unansweredFor, render: ({ live }) => <Timer sinceMs={live?.unanswered_since_ms} />, numeric: true },
     { title: common.queue, render: ({ live }) => <QueueLink name={live?.queue ?? ''} /> },
     { title: common.agent, render: ({ live }) => live && <AgentLink name={live.agent} title={names.agent(live.agent)} /> },

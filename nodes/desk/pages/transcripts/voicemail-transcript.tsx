@@ -14,8 +14,8 @@ const EXCERPT_CHARS_MAX = 160;
 const RECENT_MS = 600_000;
 
 const t = defineMessages({
-  showAll: ['Show all', 'Alles anzeigen', 'Показать всё'],
-  showLess: ['Show less', 'Weniger anzeigen', 'Свернуть'],
+  showAll: ['Show all', 'Alles anzeigen', 'Показать всё', 'Mostrar todo'],
+  showLess: ['Show less', 'Weniger anzeigen', 'Свернуть', 'Mostrar menos'],
 });
 
 /** Shows nothing until the transcript is ready. A list can be long, so the transcript loads only when its row scrolls into view. */

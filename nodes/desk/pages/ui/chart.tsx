@@ -42,7 +42,7 @@ interface ChartProps {
   tableLabel?: string;
 }
 
-const t = defineMessages({ showTable: ['Show the chart as a table', 'Diagramm als Tabelle anzeigen', 'Показать график в виде таблицы'] });
+const t = defineMessages({ showTable: ['Show the chart as a table', 'Diagramm als Tabelle anzeigen', 'Показать график в виде таблицы', 'Mostrar el gráfico como tabla'] });
 
 const DASHES = { dashed: [8, 5], dotted: [2, 4] };
 /** A chart with more values draws smaller dots. */

@@ -5,7 +5,7 @@ import { Button } from './button.tsx';
 import { withErrorToast } from './errors.tsx';
 import { downloadSheet, type ExportFormat, type Sheet } from './export.ts';
 
-const t = defineMessages({ exportAs: ['Export as', 'Exportieren als', 'Экспорт в'] });
+const t = defineMessages({ exportAs: ['Export as', 'Exportieren als', 'Экспорт в', 'Exportar como'] });
 
 /** The buttons that download a table as CSV and as XLSX. `name` becomes part of the file name. `sheet` may first load further rows. */
 export function ExportButtons({ name, sheet }: { name: string, sheet: () => Sheet | Promise<Sheet> }): VNode {

@@ -24,9 +24,24 @@ const ICONS: Record<GoalStatus, IconName> = { met: 'check', below: 'arrowDown', 
 const tenths = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 });
 
 const statusLabels = defineMessages({
-  met: [(goal: string) => `meets the goal of ${goal}`, (goal: string) => `erreicht das Ziel von ${goal}`, (goal: string) => `цель ${goal} достигнута`],
-  below: [(goal: string) => `below the goal of ${goal}`, (goal: string) => `unter dem Ziel von ${goal}`, (goal: string) => `ниже цели ${goal}`],
-  'far-below': [(goal: string) => `far below the goal of ${goal}`, (goal: string) => `weit unter dem Ziel von ${goal}`, (goal: string) => `намного ниже цели ${goal}`],
+  met: [
+    (goal: string) => `meets the goal of ${goal}`,
+    (goal: string) => `erreicht das Ziel von ${goal}`,
+    (goal: string) => `цель ${goal} достигнута`,
+    (goal: string) => `cumple el objetivo del ${goal}`,
+  ],
+  below: [
+    (goal: string) => `below the goal of ${goal}`,
+    (goal: string) => `unter dem Ziel von ${goal}`,
+    (goal: string) => `ниже цели ${goal}`,
+    (goal: string) => `por debajo del objetivo del ${goal}`,
+  ],
+  'far-below': [
+    (goal: string) => `far below the goal of ${goal}`,
+    (goal: string) => `weit unter dem Ziel von ${goal}`,
+    (goal: string) => `намного ниже цели ${goal}`,
+    (goal: string) => `muy por debajo del objetivo del ${goal}`,
+  ],
 });
 
 export function goalStatus(ratio: number, goal: number): GoalStatus {

@@ -142,7 +142,7 @@ mod tests {
         let imports = ["en", "de", "ru"]
             .map(|code| format!("import {code} from '../../../shared/translations/{code}.json'"));
         let exports = [
-            "const catalogue = inUserLanguage([en, de, ru]);",
+            "const catalogue = inUserLanguage([en, de, ru, es]);",
             "export const subjectTitles: Record<Subject, string> = catalogue.subjects;",
             "export const metricTitles: Record<MetricName, string> = catalogue.columns;",
             "export const totalTitle = catalogue.all;",
