@@ -115,7 +115,7 @@ export const t = defineMessages({
     'Ни один номер не ведёт сюда напрямую.',
     'Ningún número de teléfono lleva directamente aquí.',
   ],
-  attachNumber: ['Attach phone number', 'Rufnummer zuweisen', 'Привязать номер', 'Asignar número de teléfono'],
+  attachNumber: ['Attach phone number', 'Rufnummer zuweisen', 'Привязать номер', 'Asignar número'],
   attach: ['Attach', 'Zuweisen', 'Привязать', 'Asignar'],
   phoneNumber: ['Phone number', 'Rufnummer', 'Номер телефона', 'Número de teléfono'],
   phoneNumberHelp: [

@@ -90,7 +90,7 @@ export const t = defineMessages({
     'Se repitieron los pronósticos del último año, cada uno solo con el historial anterior, y se compararon con las llamadas reales. Cuanto menor sea el error, mejor.',
   ],
   forecastError: ['Forecast error', 'Prognosefehler', 'Ошибка прогноза', 'Error del pronóstico'],
-  lastWeekError: ['Error of “same as last week”', 'Fehler von „wie letzte Woche“', 'Ошибка «как неделю назад»', 'Error de «igual que la semana pasada»'],
+  lastWeekError: ['Error of “same as last week”', 'Fehler von „wie letzte Woche“', 'Ошибка «как неделю назад»', 'Error al repetir la semana'],
   daysAhead: ['Days ahead', 'Tage im Voraus', 'Дней вперёд', 'Días de antelación'],
   daysCompared: ['Days compared', 'Verglichene Tage', 'Дней в сравнении', 'Días comparados'],
   noAccuracy: [

@@ -3,11 +3,11 @@ import { defineMessages } from '../i18n.ts';
 
 export const tabTitles = defineMessages({
   performance: ['Performance', 'Leistung', 'Эффективность', 'Rendimiento'],
-  agents: ['Agent activity', 'Agentenaktivität', 'Работа операторов', 'Actividad de los agentes'],
+  agents: ['Agent activity', 'Agentenaktivität', 'Работа операторов', 'Actividad de agentes'],
   counts: ['Dispositions, breaks and IVR', 'Ergebniscodes, Pausen und IVR', 'Результаты, перерывы и IVR', 'Tipificaciones, pausas e IVR'],
   categories: ['Categories', 'Kategorien', 'Категории', 'Categorías'],
   'unmatched-speech': ['Unmatched speech', 'Nicht zugeordnete Äußerungen', 'Фразы без совпадений', 'Frases no reconocidas'],
-  'call-quality': ['Call quality', 'Verbindungsqualität', 'Качество связи', 'Calidad de las llamadas'],
+  'call-quality': ['Call quality', 'Verbindungsqualität', 'Качество связи', 'Calidad de llamadas'],
   saved: ['Saved', 'Gespeichert', 'Сохранённые', 'Guardados'],
   scheduled: ['Scheduled', 'Geplant', 'По расписанию', 'Programados'],
 });
@@ -81,7 +81,7 @@ export const presetTitles = defineMessages({
   'this-week': ['This week', 'Diese Woche', 'Эта неделя', 'Esta semana'],
   'last-week': ['Last week', 'Letzte Woche', 'Прошлая неделя', 'Semana pasada'],
   'last-7-days': ['Last 7 days', 'Letzte 7 Tage', 'Последние 7 дней', 'Últimos 7 días'],
-  '4-weeks-to-date': ['4 weeks to date', '4 Wochen', '4 недели', '4 semanas hasta hoy'],
+  '4-weeks-to-date': ['4 weeks to date', '4 Wochen', '4 недели', '4 semanas'],
   'this-month': ['This month', 'Dieser Monat', 'Этот месяц', 'Este mes'],
   'last-month': ['Last month', 'Letzter Monat', 'Прошлый месяц', 'Mes pasado'],
 });

@@ -191,7 +191,7 @@ export const sectionTitles = defineMessages({
   users: ['Users', 'Benutzer', 'Пользователи', 'Usuarios'],
   ivr: ['IVR', 'IVR', 'IVR', 'IVR'],
   configuration: ['Configuration', 'Konfiguration', 'Настройки', 'Configuración'],
-  audit: ['Audit log', 'Audit-Protokoll', 'Журнал аудита', 'Registro de auditoría'],
+  audit: ['Audit log', 'Audit-Protokoll', 'Журнал аудита', 'Auditoría'],
   access: ['Access review', 'Zugriffsprüfung', 'Проверка доступа', 'Revisión de accesos'],
   health: ['System health', 'Systemzustand', 'Состояние', 'Estado del sistema'],
 });
