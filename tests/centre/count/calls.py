@@ -153,8 +153,10 @@ class _Count:
         Returns the hold time, and for a warm transfer the length of the briefing and the time of the completion.
         """
         agent = talk.agent.who
-        music = leg.next_sound(talk.heard.low, "music")
-        consult = music and self.day.click(agent, self.customer, ("consult",), Range(talk.heard.low, music))
+        # A phone can take a broken voice for music, so only the music after a click counts.
+        starts = (it.time.low for it in leg.heard if it.kind == "music" and it.time.low >= talk.heard.low)
+        clicks = ((it, self.day.click(agent, self.customer, ("consult",), Range(talk.heard.low, it))) for it in starts)
+        music, consult = next((it for it in clicks if it[1]), (None, None))
         if not music or not consult:
             self._be(agent, "talking", start, end)
             return ZERO, None

@@ -226,6 +226,14 @@ class CountTest(unittest.TestCase):
             script.piece("emil", "consultation", "billing", 30, consult_ms=6_000, wrap_up_ms=0)
             self.expect(script, *violations)
 
+    def test_misheard_music_hides_no_consultation(self) -> None:
+        """A phone on a busy machine can take a moment of a voice for music."""
+        script = consulted("consultation", "take-back")
+        script.hear("+1", "music", 15, 15)
+        script.visit("billing", "consulted", 20, 4, "excluded")
+        script.piece("emil", "consultation", "billing", 30, consult_ms=6_000, wrap_up_ms=0)
+        self.expect(script)
+
     def test_cancelled_transfer_is_left_out(self) -> None:
         """It does not lower the service level."""
         for level, violations in (("excluded", ()), ("missed", ("service_level missed instead of excluded",))):
