@@ -133,7 +133,7 @@ impl CallerNameTts {
         }
         let slot = self.permits.try_acquire(&tenant.to_string());
         let (names, reserved_name) = (self.clone(), prompt_name.clone());
-        let voice = Language::from_tag(language).unwrap_or(Language::English);
+        let voice = Language::from_tag(language).unwrap_or(Language::ENGLISH);
         let request = SpeakNameRequest {
             name: text.to_owned(),
             language: language.to_owned(),

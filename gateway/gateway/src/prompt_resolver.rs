@@ -121,7 +121,7 @@ impl PromptResolver {
     ) -> Vec<String> {
         let tenant_language = view.languages.of_tenant(tenant);
         let tag = if language.is_empty() { tenant_language } else { language };
-        let voice_language = Language::from_tag(tag).unwrap_or(Language::English);
+        let voice_language = Language::from_tag(tag).unwrap_or(Language::ENGLISH);
         let mut resolved = Vec::with_capacity(parts.len());
         for part in parts {
             if let Some(name) = part.strip_prefix(CALLER_NAME_PREFIX) {
@@ -184,7 +184,7 @@ impl PromptResolver {
             .into_iter()
             .find(|language| !language.is_empty())
             .and_then(Language::from_tag);
-        self.builtin_clip(language.unwrap_or(Language::English), prompt)
+        self.builtin_clip(language.unwrap_or(Language::ENGLISH), prompt)
             .unwrap_or_else(|| prompt.to_owned())
     }
 

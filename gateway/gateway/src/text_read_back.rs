@@ -68,7 +68,8 @@ mod tests {
     #[test]
     fn every_letter_and_digit_is_spelled() {
         assert_eq!(in_latin_letters("Müßig-Жук7"), "muessig-zhuk7");
-        let length = |text| spell(text, Language::Russian).len();
+        let russian = Language::from_tag("ru").expect("Russian is built in");
+        let length = |text| spell(text, russian).len();
         assert!(WORD_GAP_SAMPLES < length("Ю") && length("Ю") < length("Ю7"));
     }
 }

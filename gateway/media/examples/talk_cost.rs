@@ -199,10 +199,10 @@ fn remote(shape: BenchmarkCallTopology, leg: u32, address: SocketAddr) -> RtpEnd
 
 /// Returns continuous A-law speech in packets of 20 ms. Silence would be cheaper to search for DTMF.
 fn speech_packets() -> Vec<Vec<u8>> {
-    let mut names = clip_catalogue::names(Language::English);
+    let mut names = clip_catalogue::names(Language::ENGLISH);
     names.sort_unstable();
     let mut audio = Vec::new();
-    for clip in names.iter().take(40).filter_map(|it| builtin_voice::find(Language::English, it)) {
+    for clip in names.iter().take(40).filter_map(|it| builtin_voice::find(Language::ENGLISH, it)) {
         audio.extend(clip.samples().iter().map(|sample| g711::encode(Codec::Pcma, *sample)));
     }
     audio.chunks_exact(160).map(<[u8]>::to_vec).collect()

@@ -11,8 +11,8 @@ use speech::{Language, audio_file, clip_catalogue, voice_pack};
 fn main() -> anyhow::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     ensure!(arguments.len() >= 3, "usage: pack LANGUAGE FOLDER FILE [NEW_PROMPT...]");
-    let language =
-        Language::from_tag(&arguments[0]).context("unsupported language; use en, de, fr or ru")?;
+    let language = Language::from_tag(&arguments[0])
+        .context("the language has no files in the folder voices")?;
     let (existing, names) = match &arguments[3..] {
         [] => (Vec::new(), clip_catalogue::names(language)),
         names => (std::fs::read(&arguments[2])?, names.iter().map(String::as_str).collect()),

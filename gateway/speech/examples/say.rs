@@ -8,8 +8,8 @@ use speech::{AudioClip, Language, audio_file, builtin_voice};
 fn main() -> anyhow::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     ensure!(arguments.len() > 2, "usage: say LANGUAGE FILE PIECE...");
-    let language =
-        Language::from_tag(&arguments[0]).context("unsupported language; use en, de, fr or ru")?;
+    let language = Language::from_tag(&arguments[0])
+        .context("the language has no files in the folder voices")?;
     let names = arguments[2..].iter().flat_map(|name| match name.parse() {
         Ok(number) => to_clip_names(&SpokenValue::Number(number), language),
         Err(_) => vec![name.clone()],

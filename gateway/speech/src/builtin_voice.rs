@@ -1,9 +1,10 @@
-//! The built-in voice: recorded phrases and number clips in four languages, so that a new cluster
+//! The built-in voice: recorded phrases and number clips in each language, so that a new cluster
 //! works without a TTS engine.
 
 use std::collections::HashMap;
 use std::sync::{LazyLock, OnceLock};
 
+use crate::language::PerLanguage;
 use crate::voice_pack::VoicePack;
 use crate::{AudioClip, Language, clip_catalogue};
 
@@ -20,31 +21,19 @@ struct BuiltinVoice {
     clips: ClipCache,
 }
 
-static ENGLISH: LazyLock<BuiltinVoice> =
-    LazyLock::new(|| BuiltinVoice::new(Language::English, include_bytes!("../voices/en.voice")));
-static GERMAN: LazyLock<BuiltinVoice> =
-    LazyLock::new(|| BuiltinVoice::new(Language::German, include_bytes!("../voices/de.voice")));
-static FRENCH: LazyLock<BuiltinVoice> =
-    LazyLock::new(|| BuiltinVoice::new(Language::French, include_bytes!("../voices/fr.voice")));
-static RUSSIAN: LazyLock<BuiltinVoice> =
-    LazyLock::new(|| BuiltinVoice::new(Language::Russian, include_bytes!("../voices/ru.voice")));
+static VOICES: LazyLock<PerLanguage<BuiltinVoice>> =
+    LazyLock::new(|| PerLanguage::new(BuiltinVoice::new));
 
 /// Returns a clip by name, such as `goodbye` or `number-21`, or `None` if the language has no such
 /// clip.
 pub fn find(language: Language, name: &str) -> Option<AudioClip> {
-    let builtin_voice = match language {
-        Language::English => &ENGLISH,
-        Language::German => &GERMAN,
-        Language::French => &FRENCH,
-        Language::Russian => &RUSSIAN,
-    };
-    builtin_voice.find(language, &clip_catalogue::canonical_name(name))
+    VOICES.get(language).find(language, &clip_catalogue::canonical_name(name))
 }
 
 impl BuiltinVoice {
-    fn new(language: Language, file: &'static [u8]) -> BuiltinVoice {
+    fn new(language: Language) -> BuiltinVoice {
         let clips = clip_catalogue::names(language).into_iter().map(|name| (name, OnceLock::new()));
-        BuiltinVoice { pack: VoicePack::parse(file), clips: clips.collect() }
+        BuiltinVoice { pack: VoicePack::parse(language.voice_pack_file()), clips: clips.collect() }
     }
 
     fn find(&self, language: Language, name: &str) -> Option<AudioClip> {

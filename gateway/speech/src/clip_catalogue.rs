@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use crate::Language;
+use crate::language::PerLanguage;
 
 type ClipTexts = HashMap<&'static str, &'static str>;
 
-static ENGLISH: LazyLock<ClipTexts> = LazyLock::new(|| parse(include_str!("../voices/en.txt")));
-static GERMAN: LazyLock<ClipTexts> = LazyLock::new(|| parse(include_str!("../voices/de.txt")));
-static FRENCH: LazyLock<ClipTexts> = LazyLock::new(|| parse(include_str!("../voices/fr.txt")));
-static RUSSIAN: LazyLock<ClipTexts> = LazyLock::new(|| parse(include_str!("../voices/ru.txt")));
+static CATALOGUES: LazyLock<PerLanguage<ClipTexts>> =
+    LazyLock::new(|| PerLanguage::new(|language| parse(language.clip_texts_file())));
 
 /// Parses a catalogue with one `name: text` entry per line. Lines that start with `#` are comments.
 fn parse(text: &'static str) -> ClipTexts {
@@ -20,23 +19,14 @@ fn parse(text: &'static str) -> ClipTexts {
         .collect()
 }
 
-fn catalogue_of(language: Language) -> &'static ClipTexts {
-    match language {
-        Language::English => &ENGLISH,
-        Language::German => &GERMAN,
-        Language::French => &FRENCH,
-        Language::Russian => &RUSSIAN,
-    }
-}
-
 /// Returns the text of a clip, or `None` if the language has no such clip.
 pub fn clip_text(language: Language, name: &str) -> Option<&'static str> {
-    catalogue_of(language).get(canonical_name(name).as_str()).copied()
+    CATALOGUES.get(language).get(canonical_name(name).as_str()).copied()
 }
 
 /// Returns the sorted names of all clips of a language.
 pub fn names(language: Language) -> Vec<&'static str> {
-    let mut names: Vec<_> = catalogue_of(language).keys().copied().collect();
+    let mut names: Vec<_> = CATALOGUES.get(language).keys().copied().collect();
     names.sort_unstable();
     names
 }

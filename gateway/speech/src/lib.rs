@@ -1,8 +1,10 @@
 //! Prompt audio and text-to-speech. All audio is linear, mono and sampled at 8 kHz.
 //!
 //! - [`audio_file`] decodes uploaded audio files.
-//! - [`spoken_values`] turns numbers, times and money into speech in four languages.
+//! - [`spoken_values`] turns numbers, times and money into speech, with each language's grammar.
 
+mod grammar;
+mod grammar_parser;
 mod language;
 mod loudness;
 mod resample;

@@ -44,7 +44,12 @@ pub(crate) fn normalize(mut signal: Vec<f32>, trimming: SilenceTrimming) -> Vec<
     if loudest < SILENCE_LEVEL {
         return signal.into_iter().map(to_sample).collect();
     }
-    let sustained = sustained_level(frames.clone()).unwrap_or(loudest);
+
+    let sustained = match trimming {
+        SilenceTrimming::Prompt => sustained_level(frames.clone()).unwrap_or(loudest),
+        // A word of one syllable can be as short as a click, and would be amplified until it clips.
+        SilenceTrimming::Fragment => loudest,
+    };
     let speech: Vec<f32> = frames
         .iter()
         .filter(|frame| **frame > sustained * PAUSE_RATIO)
@@ -118,6 +123,14 @@ mod tests {
                 rms(&speech)
             );
         }
+    }
+
+    #[test]
+    fn short_word_with_a_faint_ending_is_not_too_loud() {
+        let amplitude = |n: usize| if n < 800 { 0.3 } else { 0.005 };
+        let word = (0..2_400).map(|n| amplitude(n) * (n as f32 * 0.3).sin()).collect();
+        let highest = normalize(word, SilenceTrimming::Fragment).into_iter().max();
+        assert!(highest.is_some_and(|highest| (4_000..5_500).contains(&highest)), "{highest:?}");
     }
 
     #[test]

@@ -108,7 +108,7 @@ mod tests {
     use crate::{Language, builtin_voice};
 
     fn phrase() -> AudioClip {
-        builtin_voice::find(Language::English, "goodbye").expect("the built-in goodbye clip exists")
+        builtin_voice::find(Language::ENGLISH, "goodbye").expect("the built-in goodbye clip exists")
     }
 
     fn test_pack() -> Vec<u8> {

@@ -1,4 +1,4 @@
-"""Synthesises each phrase of en.txt, de.txt, fr.txt and ru.txt into a WAV file, such as FOLDER/en/goodbye.wav.
+"""Synthesises each phrase of each language, such as en.txt, into a WAV file, such as FOLDER/en/goodbye.wav.
 
 The built-in prompts are generated once and committed, because a new cluster has no TTS engine. README.md lists what to
 install, and the program that packs these files into one.
@@ -45,6 +45,8 @@ def pico(locale, speed):
     def synthesise(words, path):
         # Pico pauses inside "trente et un". This spelling sounds the same without the pause.
         words = re.sub(r"e et (un|onze)", r"é \1", words)
+        # On its own, the Spanish conjunction would be read as the name of the letter.
+        words = "i" if words == "y" else words
         slowly = f'<speed level="{speed}">{words}</speed>'
         subprocess.run(["pico2wave", "-l", locale, "-w", path, "--", slowly], check=True)
 
@@ -61,6 +63,7 @@ def festival(voice):
 VOICES = {
     "en": piper,
     "de": lambda: pico("de-DE", 90),
+    "es": lambda: pico("es-ES", 80),
     "fr": lambda: pico("fr-FR", 80),
     "ru": lambda: festival("voice_msu_ru_nsh_clunits"),
 }

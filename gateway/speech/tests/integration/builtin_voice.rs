@@ -73,7 +73,7 @@ fn clips_used_by_the_product_exist() {
             PHRASES.into_iter().find(|name| builtin_voice::find(language, name).is_none());
         assert_eq!(missing, None, "{language:?}");
     }
-    assert_eq!(builtin_voice::find(Language::German, "nonsense"), None);
+    assert_eq!(builtin_voice::find(Language::ENGLISH, "nonsense"), None);
 }
 
 #[test]
@@ -92,8 +92,8 @@ fn numbers_join_without_a_gap() {
 
 #[test]
 fn phrase_decodes_within_100_ms() {
-    let _ = builtin_voice::find(Language::French, "welcome");
+    let _ = builtin_voice::find(Language::ENGLISH, "welcome");
     let started = Instant::now();
-    builtin_voice::find(Language::French, "message-menu").expect("the voicemail menu clip exists");
+    builtin_voice::find(Language::ENGLISH, "message-menu").expect("the voicemail menu clip exists");
     assert!(started.elapsed() < Duration::from_millis(100), "{:?}", started.elapsed());
 }

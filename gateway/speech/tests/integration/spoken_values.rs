@@ -1,8 +1,11 @@
 //! Tests how numbers, times and money are spoken in each language.
 
-use speech::Language::{self, English, French, German, Russian};
-use speech::clip_catalogue;
 use speech::spoken_values::{Locale, SpokenValue, to_clip_names, to_text};
+use speech::{Language, clip_catalogue};
+
+fn language(tag: &str) -> Language {
+    Language::from_tag(tag).expect("the language is built in")
+}
 
 fn number(number: i64) -> SpokenValue {
     SpokenValue::Number(number)
@@ -20,16 +23,16 @@ const fn date(year: Option<u16>, month: u8, day: u8) -> SpokenValue {
     SpokenValue::Date { year, month, day }
 }
 
-fn assert_verbalized(language: Language, cases: &[(SpokenValue, &str)]) {
+fn assert_verbalized(tag: &str, cases: &[(SpokenValue, &str)]) {
     for (value, expected) in cases {
-        assert_eq!(to_text(value, language), *expected, "{value:?}");
+        assert_eq!(to_text(value, language(tag)), *expected, "{value:?}");
     }
 }
 
 #[test]
 fn values_are_verbalised_in_english() {
     assert_verbalized(
-        English,
+        "en",
         &[
             (number(21), "twenty-one"),
             (number(105), "one hundred and five"),
@@ -59,7 +62,7 @@ fn values_are_verbalised_in_english() {
 #[test]
 fn values_are_verbalised_in_german() {
     assert_verbalized(
-        German,
+        "de",
         &[
             (number(1), "eins"),
             (number(21), "einundzwanzig"),
@@ -84,7 +87,7 @@ fn values_are_verbalised_in_german() {
 #[test]
 fn values_are_verbalised_in_french() {
     assert_verbalized(
-        French,
+        "fr",
         &[
             (number(71), "soixante et onze"),
             (number(80), "quatre-vingts"),
@@ -112,7 +115,7 @@ fn values_are_verbalised_in_french() {
 #[test]
 fn values_are_verbalised_in_russian() {
     assert_verbalized(
-        Russian,
+        "ru",
         &[
             (number(2), "два"),
             (number(2_000), "две тысячи"),
@@ -137,22 +140,57 @@ fn values_are_verbalised_in_russian() {
 }
 
 #[test]
+fn values_are_verbalised_in_spanish() {
+    assert_verbalized(
+        "es",
+        &[
+            (number(1), "uno"),
+            (number(21), "veintiuno"),
+            (number(100), "cien"),
+            (number(101), "ciento uno"),
+            (number(1_000), "mil"),
+            (number(21_500), "veintiún mil quinientos"),
+            (number(100_000), "cien mil"),
+            (number(31_001_000), "treinta y un millones mil"),
+            (time(0, 0), "las doce de la noche"),
+            (time(1, 1), "la una y un minuto de la madrugada"),
+            (time(9, 21), "las nueve y veintiuno de la mañana"),
+            (time(12, 30), "las doce y media del mediodía"),
+            (time(13, 15), "la una y cuarto de la tarde"),
+            (date(None, 6, 1), "primero de junio"),
+            (date(Some(2026), 12, 31), "treinta y uno de diciembre de dos mil veintiséis"),
+            (SpokenValue::Minutes(21), "veintiún minutos"),
+            (SpokenValue::Minutes(61), "una hora y un minuto"),
+            (SpokenValue::Minutes(21 * 60), "veintiuna horas"),
+            (money(0, "EUR"), "cero euros"),
+            (money(101, "EUR"), "un euro con un céntimo"),
+            (money(100_000_000, "EUR"), "un millón de euros"),
+            (money(100_000_100, "USD"), "un millón un dólares"),
+            (money(20_020_100, "GBP"), "doscientas mil doscientas una libras"),
+            (money(20_000_000_000, "GBP"), "doscientos millones de libras"),
+            (money(2_150, "MXN"), "veintiún pesos mexicanos con cincuenta centavos"),
+            (money(-1_205, "SEK"), "menos doce coma cero cinco ese e ka"),
+        ],
+    );
+}
+
+#[test]
 fn parsed_text_is_spoken_as_the_same_value() {
-    for (language, format, text, expected) in [
-        (English, "money", "$12.50", "twelve dollars and fifty cents"),
-        (English, "money", "500 JPY", "five hundred J P Y"),
-        (English, "money", "-1.5 KWD", "minus one point five zero zero K W D"),
-        (English, "money", "-7 SEK", "minus seven S E K"),
-        (English, "number", "42.0", "forty-two"),
-        (English, "number", "-0.05", "minus zero point zero five"),
-        (English, "time", "5:30 PM", "five thirty p.m."),
-        (German, "money", "1.200,05 EUR", "eintausendzweihundert Euro und fünf Cent"),
-        (German, "number", "12.5", "zwölf Komma fünf"),
-        (French, "number", "-3,5", "moins trois virgule cinq"),
-        (Russian, "number", "12,5", "двенадцать запятая пять"),
+    for (tag, format, text, expected) in [
+        ("en", "money", "$12.50", "twelve dollars and fifty cents"),
+        ("en", "money", "500 JPY", "five hundred J P Y"),
+        ("en", "money", "-1.5 KWD", "minus one point five zero zero K W D"),
+        ("en", "money", "-7 SEK", "minus seven S E K"),
+        ("en", "number", "42.0", "forty-two"),
+        ("en", "number", "-0.05", "minus zero point zero five"),
+        ("en", "time", "5:30 PM", "five thirty p.m."),
+        ("de", "money", "1.200,05 EUR", "eintausendzweihundert Euro und fünf Cent"),
+        ("de", "number", "12.5", "zwölf Komma fünf"),
+        ("fr", "number", "-3,5", "moins trois virgule cinq"),
+        ("ru", "number", "12,5", "двенадцать запятая пять"),
     ] {
-        let value = SpokenValue::parse(format, text, &Locale::of_languages([language.code(), ""]));
-        assert_eq!(value.map(|value| to_text(&value, language)).as_deref(), Ok(expected));
+        let value = SpokenValue::parse(format, text, &Locale::of_languages([tag, ""]));
+        assert_eq!(value.map(|value| to_text(&value, language(tag))).as_deref(), Ok(expected));
     }
 }
 
@@ -184,7 +222,7 @@ fn caller_hears_the_amount_that_was_written() {
         let (sign, euros, cents) = (["", "-"][rng.usize(..2)], rng.i64(1..limit), rng.i64(0..100));
         let text = format!("{sign}{euros}{}{cents:02} EUR", [',', '.'][rng.usize(..2)]);
         let value = SpokenValue::parse("money", &text, &Locale::of_languages(["en", ""]));
-        let clips = to_clip_names(&value.expect("the amount is valid"), English);
+        let clips = to_clip_names(&value.expect("the amount is valid"), Language::ENGLISH);
         let mut amounts = clips.split(|clip| clip.starts_with("euro") || clip.starts_with("cent"));
         let heard = [(); 2].map(|()| amounts.next().map(heard_number));
         assert_eq!(
@@ -200,11 +238,13 @@ fn every_generated_clip_name_exists() {
     let mut values: Vec<SpokenValue> =
         (0..3_000).chain((3_000..1_000_000).step_by(997)).map(number).collect();
     values.extend([i64::MIN, i64::MAX, 999_999_999, 1_000_000_000].map(number));
-    values.extend((0..=255).flat_map(|hour| [0, 1, 9, 59, 60].map(|minute| time(hour, minute))));
+    values.extend(
+        (0..=255).flat_map(|hour| [0, 1, 9, 15, 30, 59, 60].map(|minute| time(hour, minute))),
+    );
     values.extend((0..3_000).step_by(7).map(SpokenValue::Minutes));
     values.extend((1890..2110).map(|year| date(Some(year), 1, 1)));
     values.extend((0..=40).flat_map(|day| (0..=13).map(move |month| date(None, month, day))));
-    for currency in ["EUR", "USD", "GBP", "CHF", "RUB", "SEK", "KWD", "", "Ж1"] {
+    for currency in ["EUR", "USD", "GBP", "CHF", "RUB", "MXN", "SEK", "KWD", "", "Ж1"] {
         values.extend(
             (-200..30_000)
                 .step_by(101)
@@ -219,9 +259,10 @@ fn every_generated_clip_name_exists() {
     ]);
     for language in Language::ALL {
         for value in &values {
-            let missing = to_clip_names(value, language)
-                .into_iter()
-                .find(|name| clip_catalogue::clip_text(language, name).is_none());
+            let clips = to_clip_names(value, language);
+            assert!(!clips.is_empty(), "a rule of {language:?} fails for {value:?}");
+            let missing =
+                clips.into_iter().find(|name| clip_catalogue::clip_text(language, name).is_none());
             assert_eq!(missing, None, "{value:?} needs a clip that {language:?} lacks");
         }
     }
@@ -230,9 +271,11 @@ fn every_generated_clip_name_exists() {
 #[test]
 fn language_is_parsed_from_its_tag() {
     assert_eq!(
-        ["de-AT", "FR", "ru_RU", "es", ""].map(Language::from_tag),
-        [Some(German), Some(French), Some(Russian), None, None]
+        ["de-AT", "FR", "ru_RU", "es-419", "tlh", "-", ""]
+            .map(|tag| Language::from_tag(tag).map(Language::code)),
+        [Some("de"), Some("fr"), Some("ru"), Some("es"), None, None, None]
     );
+    assert_eq!(Language::ENGLISH.code(), "en");
 }
 
 #[test]
@@ -248,6 +291,6 @@ fn all_languages_have_the_same_phrases() {
             .into_iter()
             .any(|language| clip_catalogue::clip_text(language, name).is_none())
     };
-    let known: Vec<_> = phrases(German).into_iter().filter(missing).collect();
+    let known: Vec<_> = phrases(language("de")).into_iter().filter(missing).collect();
     assert!(known.is_empty(), "{known:?}");
 }
