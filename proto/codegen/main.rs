@@ -3,9 +3,10 @@
 //! `core-types` gets the messages that the state machine uses, with the field metadata of the
 //! configuration (`reflection_codegen.rs`). `api-types` gets all other messages, the descriptors for
 //! gRPC reflection, the access rules and audit policies of the RPCs (`rpc_policy_codegen.rs`), and the
-//! plain queries (`query_codegen.rs`).
+//! plain queries (`query_codegen.rs`). It also embeds the words for SMS opt-outs in each language.
 #![allow(clippy::print_stdout, reason = "a build script gives Cargo its instructions on stdout")]
 
+mod language_files;
 mod proto_docs_codegen;
 mod query_codegen;
 mod reflection_codegen;
@@ -119,7 +120,7 @@ fn generate_api_types() -> Result<(), Box<dyn Error>> {
     fs::write(out.join("definitions.rs"), proto_docs_codegen::generate(&pool)?)?;
     fs::write(out.join("methods.rs"), rpc_policy_codegen::generate(&pool)?)?;
     fs::write(out.join("queries.rs"), query_codegen::generate(&pool)?)?;
-    Ok(())
+    language_files::embed("opt-outs", "txt", "include_str", "opt_outs.rs")
 }
 
 /// Parses the files and their imports, with their comments.

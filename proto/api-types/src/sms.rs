@@ -5,6 +5,7 @@ mod encoding;
 mod intent;
 mod opt_out_phrases;
 mod templates;
+mod word_lists;
 
 pub use core_types::sms_recipient_error::RecipientError;
 pub use delivery::{Delivery, InboundPart, REASSEMBLY_MS, join_parts};

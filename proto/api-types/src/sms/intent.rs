@@ -1,22 +1,22 @@
 //! Decides what an inbound text message asks for.
 
-use super::opt_out_phrases;
+use std::sync::LazyLock;
+
+use super::{opt_out_phrases, word_lists};
 use crate::v1::{SmsIntent, SmsProvider};
 
-/// The words of 47 CFR 64.1200(a)(10), and two that carriers also accept.
-const OPT_OUT_KEYWORDS: [&str; 9] =
-    ["STOP", "STOPALL", "STOPP", "QUIT", "END", "REVOKE", "OPTOUT", "CANCEL", "UNSUBSCRIBE"];
-const OPT_IN_KEYWORDS: [&str; 2] = ["START", "UNSTOP"];
-const HELP_KEYWORDS: [&str; 3] = ["HELP", "INFO", "HILFE"];
+static OPT_OUT_KEYWORDS: LazyLock<Vec<String>> = LazyLock::new(|| keywords("opt-out keywords"));
+static OPT_IN_KEYWORDS: LazyLock<Vec<String>> = LazyLock::new(|| keywords("opt-in keywords"));
+static HELP_KEYWORDS: LazyLock<Vec<String>> = LazyLock::new(|| keywords("help keywords"));
 
 /// Returns what a reply asks for. A keyword must be the whole reply, apart from case, spaces and
 /// punctuation. Only an opt-out is also recognised in other words.
 #[must_use]
 pub fn classify(text: &str, provider: &SmsProvider) -> SmsIntent {
     let reply = keyword_form(text);
-    let is_one_of = |standard: &[&str], configured: &[String]| {
+    let is_one_of = |standard: &[String], configured: &[String]| {
         !reply.is_empty()
-            && (standard.contains(&reply.as_str())
+            && (standard.contains(&reply)
                 || configured.iter().any(|keyword| keyword_form(keyword) == reply))
     };
     if is_one_of(&OPT_OUT_KEYWORDS, &provider.opt_out_keywords) {
@@ -34,7 +34,7 @@ pub fn classify(text: &str, provider: &SmsProvider) -> SmsIntent {
 #[must_use]
 pub fn is_keyword(text: &str, provider: &SmsProvider) -> bool {
     let reply = keyword_form(text);
-    OPT_OUT_KEYWORDS.contains(&reply.as_str())
+    OPT_OUT_KEYWORDS.contains(&reply)
         || provider.opt_out_keywords.iter().any(|keyword| keyword_form(keyword) == reply)
 }
 
@@ -44,6 +44,10 @@ pub fn is_keyword(text: &str, provider: &SmsProvider) -> bool {
 pub fn is_answered_by_provider(text: &str, provider: &SmsProvider) -> bool {
     let reply = text.trim().to_uppercase();
     provider.provider_keywords.iter().any(|keyword| keyword.to_uppercase() == reply)
+}
+
+fn keywords(section: &str) -> Vec<String> {
+    word_lists::lines(section).flat_map(|line| line.split('|')).map(keyword_form).collect()
 }
 
 fn keyword_form(text: &str) -> String {

@@ -158,7 +158,7 @@ fn reply_through_smpp(centre: &Centre) -> anyhow::Result<()> {
     wait_for("the provider binds again", || (binds() > binds_before).then_some(()))?;
     centre.wait(&centre.send_through("carrier", "+4915112340021")?, "/state", "delivered")?;
 
-    for reply in ["Baja", "STOP", "Help", "start"] {
+    for reply in ["Arret", "STOP", "Help", "start"] {
         carrier.reply(BOB, &[reply])?;
     }
     let submits = wait_for("three replies are sent", || {
