@@ -8,6 +8,7 @@ mod smtp;
 mod smtp_auth;
 mod smtp_config;
 mod smtp_rejections;
+mod translations;
 mod voicemail_email;
 
 use std::time::Duration;

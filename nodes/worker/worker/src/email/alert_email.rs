@@ -1,125 +1,24 @@
-//! Composes the e-mail that lists raised, escalated and resolved alerts, in each built-in language.
+//! Composes the e-mail that lists raised, escalated and resolved alerts.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use config::TimeZone;
 use lettre::{Address, Message, message::SinglePart};
 use proto::v1::{AlertEmailTask, AlertEvent, AlertMetric, AlertRecord, AlertSeverity};
-use speech::Language;
 
-use super::voicemail_email::{DEFAULT_LANGUAGE, common_headers};
-
-/// The fixed texts of an alert e-mail in one language.
-struct AlertEmailTexts {
-    warning: &'static str,
-    critical: &'static str,
-    resolved: &'static str,
-    /// The names of the metrics, in the order of [`AlertMetric::all`].
-    metrics: [&'static str; 7],
-    threshold: &'static str,
-    emergency_call: &'static str,
-    no_location: &'static str,
-    callback_number: &'static str,
-    omitted: &'static str,
-    zone: &'static str,
-}
-
-const fn texts_for(language: Language) -> AlertEmailTexts {
-    match language {
-        Language::English => AlertEmailTexts {
-            warning: "Warning",
-            critical: "Critical",
-            resolved: "Resolved",
-            metrics: [
-                "waiting calls",
-                "longest wait",
-                "service level",
-                "ready agents",
-                "time in the call",
-                "time in wrap-up",
-                "time on a break",
-            ],
-            threshold: "threshold",
-            emergency_call: "Emergency call",
-            no_location: "location unknown",
-            callback_number: "callback number",
-            omitted: "Further events",
-            zone: "Time zone",
-        },
-        Language::German => AlertEmailTexts {
-            warning: "Warnung",
-            critical: "Kritisch",
-            resolved: "Behoben",
-            metrics: [
-                "wartende Anrufe",
-                "längste Wartezeit",
-                "Servicelevel",
-                "bereite Agenten",
-                "Gesprächszeit",
-                "Nachbearbeitungszeit",
-                "Pausenzeit",
-            ],
-            threshold: "Schwellenwert",
-            emergency_call: "Notruf",
-            no_location: "Standort unbekannt",
-            callback_number: "Rückrufnummer",
-            omitted: "Weitere Ereignisse",
-            zone: "Zeitzone",
-        },
-        Language::French => AlertEmailTexts {
-            warning: "Avertissement",
-            critical: "Critique",
-            resolved: "Résolu",
-            metrics: [
-                "appels en attente",
-                "attente la plus longue",
-                "niveau de service",
-                "agents disponibles",
-                "durée de l’appel",
-                "durée du post-appel",
-                "durée de la pause",
-            ],
-            threshold: "seuil",
-            emergency_call: "Appel d’urgence",
-            no_location: "lieu inconnu",
-            callback_number: "numéro de rappel",
-            omitted: "Autres événements",
-            zone: "Fuseau horaire",
-        },
-        Language::Russian => AlertEmailTexts {
-            warning: "Предупреждение",
-            critical: "Критично",
-            resolved: "Устранено",
-            metrics: [
-                "звонков в очереди",
-                "самое долгое ожидание",
-                "уровень обслуживания",
-                "свободных операторов",
-                "время разговора",
-                "время постобработки",
-                "время перерыва",
-            ],
-            threshold: "порог",
-            emergency_call: "Экстренный вызов",
-            no_location: "местоположение неизвестно",
-            callback_number: "номер для обратного звонка",
-            omitted: "Других событий",
-            zone: "Часовой пояс",
-        },
-    }
-}
+use super::{translations::Texts, voicemail_email::common_headers};
 
 /// Composes the e-mail. Its subject is the most serious event, and counts the others.
 pub(super) fn compose(from: &Address, task: &AlertEmailTask) -> Result<Message, String> {
     let digest = task.email.as_ref().ok_or("the task contains no e-mail")?;
-    let texts = texts_for(Language::from_tag(&task.language).unwrap_or(DEFAULT_LANGUAGE));
+    let texts = Texts::of_emails(&task.language);
     let zone = TimeZone::from_name(&task.zone).unwrap_or_else(TimeZone::utc);
 
     let mut text = String::new();
     let mut most_serious: Option<((bool, AlertSeverity), String)> = None;
     for (line, title) in digest.lines.iter().zip(&task.titles) {
         let Some(record) = &line.record else { continue };
-        let description = describe(record, title, &texts);
+        let description = describe(record, title, texts);
         let at_ms = record.emergency_call.as_ref().map_or(line.at_ms, |call| call.dialled_at_ms);
         let offset = i32::try_from(zone.offset((at_ms / 1_000).cast_signed())).unwrap_or_default();
         text += &format!("{}  {description}\r\n", config::format_local_minute(at_ms, offset));
@@ -130,9 +29,9 @@ pub(super) fn compose(from: &Address, task: &AlertEmailTask) -> Result<Message, 
         }
     }
     if digest.omitted > 0 {
-        text += &format!("{}: {}\r\n", texts.omitted, digest.omitted);
+        text += &format!("{}: {}\r\n", texts.get(&["alert", "omitted"]), digest.omitted);
     }
-    text += &format!("\r\n{}: {}\r\n", texts.zone, zone.name());
+    text += &format!("\r\n{}: {}\r\n", texts.get(&["alert", "zone"]), zone.name());
     if !task.public_url.is_empty() {
         text += &format!("{}/#supervisor?show=alerts\r\n", task.public_url.trim_end_matches('/'));
     }
@@ -159,24 +58,25 @@ fn current_severity(record: &AlertRecord) -> AlertSeverity {
 }
 
 /// Describes an event, such as `Warning: Billing, longest wait 1:02 (threshold 1:00)`.
-fn describe(record: &AlertRecord, title: &str, texts: &AlertEmailTexts) -> String {
+fn describe(record: &AlertRecord, title: &str, texts: Texts) -> String {
+    let text = |key| texts.get(&["alert", key]);
     let title: String = title.chars().filter(|letter| !letter.is_control()).collect();
     if let Some(call) = &record.emergency_call {
-        let location = if call.location.is_empty() { texts.no_location } else { &call.location };
-        let callback = format!("{} {}", texts.callback_number, call.callback_number);
+        let location = if call.location.is_empty() { text("no_location") } else { &call.location };
+        let callback = format!("{} {}", text("callback_number"), call.callback_number);
         return format!(
             "{} {}: {title}, {location} ({callback})",
-            texts.emergency_call, call.number
+            text("emergency_call"),
+            call.number
         );
     }
 
     let metric = record.metric();
-    let mut names = AlertMetric::all().zip(texts.metrics);
-    let name = names.find(|(known, _)| *known == metric).map_or("", |(_, name)| name);
+    let name = texts.get(&["alert_metrics", metric.word()]);
     let label = match current_severity(record) {
-        AlertSeverity::Unspecified => return format!("{}: {title}, {name}", texts.resolved),
-        AlertSeverity::Warning => texts.warning,
-        AlertSeverity::Critical => texts.critical,
+        AlertSeverity::Unspecified => return format!("{}: {title}, {name}", text("resolved")),
+        AlertSeverity::Warning => text("warning"),
+        AlertSeverity::Critical => text("critical"),
     };
     let [value, threshold] = [record.value, record.threshold].map(|value| match metric {
         AlertMetric::WaitingCalls | AlertMetric::ReadyAgents => value.to_string(),
@@ -184,7 +84,7 @@ fn describe(record: &AlertRecord, title: &str, texts: &AlertEmailTexts) -> Strin
         _ if value < 3_600 => format!("{}:{:02}", value / 60, value % 60),
         _ => format!("{}:{:02}:{:02}", value / 3_600, value / 60 % 60, value % 60),
     });
-    format!("{label}: {title}, {name} {value} ({} {threshold})", texts.threshold)
+    format!("{label}: {title}, {name} {value} ({} {threshold})", text("threshold"))
 }
 
 #[cfg(test)]
@@ -192,6 +92,17 @@ mod tests {
     use proto::v1::{AlertDigest, AlertDigestLine};
 
     use super::*;
+
+    #[test]
+    fn every_metric_has_a_name() {
+        for metric in AlertMetric::all() {
+            assert_ne!(
+                Texts::of_emails("en").get(&["alert_metrics", metric.word()]),
+                "",
+                "{metric:?}"
+            );
+        }
+    }
 
     #[test]
     fn subject_names_the_most_serious_event_and_titles_stay_text() {

@@ -1,5 +1,5 @@
-//! Composes the voicemail e-mail in each built-in language. Values from callers and from the
-//! configuration are always treated as plain text.
+//! Composes the voicemail e-mail. Values from callers and from the configuration are always
+//! treated as plain text.
 
 use lettre::{
     Address, Message,
@@ -9,101 +9,51 @@ use lettre::{
     },
 };
 use proto::v1::{VoicemailEmailOrder, VoicemailEmailTask};
-use speech::Language;
 
-/// The language used when none is configured or the configured one is unsupported.
-pub(super) const DEFAULT_LANGUAGE: Language = Language::English;
-
-/// The fixed texts of a voicemail e-mail in one language.
-struct VoicemailEmailTexts {
-    subject: &'static str,
-    labels: [&'static str; 4],
-    transcript: &'static str,
-    footer: &'static str,
-    unknown_caller: &'static str,
-}
-
-const fn texts_for(language: Language) -> VoicemailEmailTexts {
-    match language {
-        Language::English => VoicemailEmailTexts {
-            subject: "Voicemail for {of} from {caller}",
-            labels: ["For", "From", "Received", "Duration"],
-            transcript: "Automatic transcript (it may contain errors):",
-            footer: "The recording is attached. Its voicemail ID in Cordboard is {id}.",
-            unknown_caller: "an unknown number",
-        },
-        Language::German => VoicemailEmailTexts {
-            subject: "Sprachnachricht für {of} von {caller}",
-            labels: ["Für", "Von", "Empfangen", "Dauer"],
-            transcript: "Automatische Transkription (kann Fehler enthalten):",
-            footer: "Die Aufnahme finden Sie im Anhang. Die Sprachnachricht hat in Cordboard die ID {id}.",
-            unknown_caller: "einer unbekannten Nummer",
-        },
-        Language::French => VoicemailEmailTexts {
-            subject: "Message vocal pour {of} de {caller}",
-            labels: ["Pour", "De", "Reçu le", "Durée"],
-            transcript: "Transcription automatique (elle peut contenir des erreurs) :",
-            footer: "L’enregistrement est en pièce jointe. L’identifiant du message vocal dans Cordboard est {id}.",
-            unknown_caller: "numéro inconnu",
-        },
-        Language::Russian => VoicemailEmailTexts {
-            subject: "Голосовое сообщение для {of} от {caller}",
-            labels: ["Для", "От", "Получено", "Длительность"],
-            transcript: "Автоматическая расшифровка (возможны ошибки):",
-            footer: "Запись во вложении. Номер голосового сообщения в Cordboard: {id}.",
-            unknown_caller: "неизвестного номера",
-        },
-    }
-}
+use super::translations::{Texts, fill};
 
 /// Composes a voicemail e-mail with the recording attached.
 pub(super) fn compose(from: &Address, task: VoicemailEmailTask) -> Result<Message, String> {
     let (mail, recording) = (task.mail.unwrap_or_default(), Vec::from(task.audio));
-    let texts = texts_for(Language::from_tag(&mail.language).unwrap_or(DEFAULT_LANGUAGE));
+    let texts = Texts::of_emails(&mail.language);
+    let text = |key| texts.get(&["voicemail", key]);
     let strip_controls =
         |text: &str| text.chars().filter(|letter| !letter.is_control()).collect::<String>();
     let mailbox = strip_controls(if mail.agent.is_empty() { &task.queue } else { &mail.agent });
     let caller = match strip_controls(&task.caller) {
         caller if caller.is_empty() || caller.eq_ignore_ascii_case("anonymous") => {
-            texts.unknown_caller.to_owned()
+            text("unknown_caller").to_owned()
         }
         caller => caller,
     };
     let caller = match strip_controls(&mail.caller_name).trim() {
         "" => caller,
-        name if caller == texts.unknown_caller => name.to_owned(),
+        name if caller == text("unknown_caller") => name.to_owned(),
         name => format!("{name} ({caller})"),
     };
-    // Fill in the subject template by splitting it at its placeholders. Successive `replace` calls
-    // would also expand a placeholder that appears inside an inserted value.
-    let subject = match texts
-        .subject
-        .split_once("{of}")
-        .and_then(|(begin, rest)| Some((begin, rest.split_once("{caller}")?)))
-    {
-        Some((begin, (between, end))) => [begin, &mailbox, between, &caller, end].concat(),
-        None => texts.subject.to_owned(),
-    };
+
+    let subject = fill(text("subject"), &[("mailbox", &mailbox), ("caller", &caller)]);
     let seconds = mail.length_ms.div_ceil(1_000);
     let length = format!("{}:{:02}", seconds / 60, seconds % 60);
     let values = [mailbox, caller, received_time(&mail), length];
-    let lines: String = texts
-        .labels
+    let lines: String = ["for", "from", "received", "duration"]
+        .map(text)
         .iter()
         .zip(values)
         .map(|(line, value)| format!("{line}: {value}\r\n"))
         .collect();
     let transcript = match strip_controls(&task.transcript).as_str() {
         "" => String::new(),
-        words => format!("{}\r\n{words}\r\n\r\n", texts.transcript),
+        words => format!("{}\r\n{words}\r\n\r\n", text("transcript")),
     };
-    let footer = texts.footer.replace("{id}", &mail.message.to_string());
-    let text = format!("{lines}\r\n{transcript}{footer}\r\n");
+    let footer = fill(text("footer"), &[("id", &mail.message.to_string())]);
+    let body = format!("{lines}\r\n{transcript}{footer}\r\n");
+
     // Build the Message-ID from the call ID, which is unique. Every delivery attempt then has the
     // same Message-ID, so mail clients can detect duplicates.
     let id = format!("<{:016x}.{}@{}>", task.call, mail.message, from.domain());
     let content_type = ContentType::parse("audio/wav").map_err(|error| error.to_string())?;
-    let parts = MultiPart::mixed().singlepart(SinglePart::plain(text)).singlepart(
+    let parts = MultiPart::mixed().singlepart(SinglePart::plain(body)).singlepart(
         Attachment::new(format!("message-{}.wav", mail.message)).body(recording, content_type),
     );
     common_headers(from, &mail.to, subject, id)?.multipart(parts).map_err(|error| error.to_string())
@@ -195,7 +145,7 @@ mod tests {
 
     #[test]
     fn caller_id_cannot_inject_headers() {
-        for language in ["en", "de", "fr", "ru", "tlh"] {
+        for language in ["en", "de", "es", "fr", "ru", "tlh"] {
             let hostile = "x\r\nBcc: all@example.com\r\n\r\n{id}";
             let text = composed(hostile, hostile, language);
             let (head, _) = text.split_once("\r\n\r\n").expect("the e-mail has a header section");

@@ -2,20 +2,17 @@
 //! User-supplied text is protected from being read as a formula.
 
 use api_types::report_columns::ColumnFormat;
-use speech::Language;
 
-use super::{report_table::ReportTable, report_translations::texts_for};
+use super::{report_table::ReportTable, report_translations::ReportTranslations};
 
 /// The byte order mark, by which Excel recognises UTF-8.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// Returns the CSV file with all columns. Durations are in seconds. The figures of an earlier
 /// period follow as further columns.
-pub(super) fn write(table: &ReportTable, language: Language) -> Result<Vec<u8>, csv::Error> {
-    let texts = texts_for(language);
-    let separator = if language == Language::English { b',' } else { b';' };
+pub(super) fn write(table: &ReportTable, texts: ReportTranslations) -> Result<Vec<u8>, csv::Error> {
     let mut sheet = csv::WriterBuilder::new()
-        .delimiter(separator)
+        .delimiter(texts.csv_separator())
         .terminator(csv::Terminator::CRLF)
         .from_writer(BYTE_ORDER_MARK.as_bytes().to_vec());
     let titles = table.columns.iter().map(|column| match column.format {
@@ -34,7 +31,7 @@ pub(super) fn write(table: &ReportTable, language: Language) -> Result<Vec<u8>, 
         }
         for values in [&row.current].into_iter().chain(table.is_compared.then_some(&row.earlier)) {
             cells.extend(table.columns.iter().zip(values).map(|(column, value)| {
-                value.map(|value| cell(column.format, value, language)).unwrap_or_default()
+                value.map(|value| cell(column.format, value, texts)).unwrap_or_default()
             }));
         }
         sheet.write_record(cells)?;
@@ -42,18 +39,18 @@ pub(super) fn write(table: &ReportTable, language: Language) -> Result<Vec<u8>, 
     sheet.into_inner().map_err(|error| csv::Error::from(error.into_error()))
 }
 
-fn cell(format: ColumnFormat, value: u64, language: Language) -> String {
+fn cell(format: ColumnFormat, value: u64, texts: ReportTranslations) -> String {
     match format {
         ColumnFormat::Count => value.to_string(),
         ColumnFormat::Time => ((value + 500) / 1_000).to_string(),
-        ColumnFormat::Ratio => decimal(value, 3, language),
-        ColumnFormat::Score => decimal(value, 2, language),
+        ColumnFormat::Ratio => decimal(value, 3, texts),
+        ColumnFormat::Score => decimal(value, 2, texts),
     }
 }
 
 /// Formats a number whose last `digits` are decimal places.
-pub(super) fn decimal(value: u64, digits: u8, language: Language) -> String {
-    let point = if language == Language::English { '.' } else { ',' };
+pub(super) fn decimal(value: u64, digits: u8, texts: ReportTranslations) -> String {
+    let point = texts.decimal_separator();
     let unit = 10_u64.pow(digits.into());
     format!("{}{point}{:0width$}", value / unit, value % unit, width = usize::from(digits))
 }
@@ -79,7 +76,7 @@ mod tests {
 
     use super::*;
 
-    fn table(names: &[&str], language: Language) -> ReportTable {
+    fn table(names: &[&str], language: &str) -> ReportTable {
         let counts = Counts {
             offered: 100,
             abandoned_short: 5,
@@ -100,24 +97,29 @@ mod tests {
             ..StatsReply::default()
         };
         let task = ReportEmailTask { stats: Some(reply), ..ReportEmailTask::default() };
-        ReportTable::of(&task, texts_for(language))
+        ReportTable::of(&task, ReportTranslations::of(language))
     }
 
-    fn written(names: &[&str], language: Language) -> String {
-        String::from_utf8(write(&table(names, language), language).expect("the write succeeds"))
-            .expect("the text is valid UTF-8")
+    fn written(names: &[&str], language: &str) -> String {
+        String::from_utf8(
+            write(&table(names, language), ReportTranslations::of(language))
+                .expect("the write succeeds"),
+        )
+        .expect("the text is valid UTF-8")
     }
 
     #[test]
     fn csv_uses_the_separators_of_its_language() {
         assert_eq!(
-            written(&["support"], Language::English),
+            written(&["support"], "en"),
             "\u{feff}Queues,Offered,Answered,Abandoned,Abandon rate,Service level,\"ASA, seconds\",\
              \"AHT, seconds\"\r\nsupport,100,80,15,0.105,0.632,15,0\r\n"
         );
-        let german = written(&["a", "b"], Language::German);
+        let german = written(&["a", "b"], "de");
         assert!(german.contains("\r\na;100;80;15;0,105;0,632;15;0\r\n"), "{german}");
         assert!(german.ends_with("\r\nAlle;200;160;30;0,105;0,632;15;0\r\n"), "{german}");
+        assert!(written(&["a"], "es").contains("\r\na;100;80;15;0,105;"));
+        assert!(written(&["a"], "es-MX").contains("\r\na,100,80,15,0.105,"));
     }
 
     #[test]
@@ -133,7 +135,7 @@ mod tests {
             ("5000", "5000,"),
             ("2nd level", "2nd level,"),
         ] {
-            let text = written(&[title], Language::English);
+            let text = written(&[title], "en");
             assert!(text.lines().nth(1).is_some_and(|line| line.starts_with(cell)), "{text}");
         }
     }

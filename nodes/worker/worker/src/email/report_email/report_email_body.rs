@@ -8,13 +8,12 @@ use lettre::{
 };
 use proto::v1::{ReportEmailTask, ReportGrouping};
 use sha2::{Digest as _, Sha256};
-use speech::Language;
 
 use super::{
-    super::voicemail_email::{DEFAULT_LANGUAGE, common_headers},
+    super::voicemail_email::common_headers,
     report_csv,
     report_table::{ReportTable, title_of},
-    report_translations::texts_for,
+    report_translations::ReportTranslations,
 };
 
 /// Maximum number of rows in the e-mail body.
@@ -35,16 +34,16 @@ impl ReportEmail {
     pub(super) fn compose(task: &ReportEmailTask) -> Result<Self, String> {
         let name = task.report.as_ref().map_or("", |report| report.name.as_str());
         let ReportEmailTask { cluster, tenant, first_day: first, last_day: last, .. } = task;
-        let language = Language::from_tag(&task.language).unwrap_or(DEFAULT_LANGUAGE);
+        let texts = ReportTranslations::of(&task.language);
         let title = if task.title.is_empty() { name } else { &task.title };
         let days = day_range(first, last);
         let zone = if task.zone.is_empty() { "UTC" } else { &task.zone };
 
-        let table = ReportTable::of(task, texts_for(language));
-        let lines = lines(&table, language);
-        let notes = notes(task, &table, language);
+        let table = ReportTable::of(task, texts);
+        let lines = lines(&table, texts);
+        let notes = notes(task, &table, texts);
         let mut heading = vec![title.to_owned(), format!("{days} ({zone})")];
-        heading.extend(filter(task, language));
+        heading.extend(filter(task, texts));
 
         // Derive the Message-ID from a hash, so that every delivery attempt uses the same ID and
         // mail clients can detect duplicates.
@@ -54,7 +53,7 @@ impl ReportEmail {
             subject: format!("{title}: {days}"),
             text: as_text(&heading, &lines, table.headings.len(), &notes),
             html: as_html(&heading, &lines, table.headings.len(), &notes),
-            csv: report_csv::write(&table, language).map_err(|error| error.to_string())?,
+            csv: report_csv::write(&table, texts).map_err(|error| error.to_string())?,
             file: format!("{name}-{}.csv", task.first_day),
             id: format!("{id}.{}", task.day),
         })
@@ -79,7 +78,7 @@ fn day_range(first: &str, last: &str) -> String {
 }
 
 /// Lists the names to which a report is limited, unless its rows show them.
-fn filter(task: &ReportEmailTask, language: Language) -> Option<String> {
+fn filter(task: &ReportEmailTask, texts: ReportTranslations) -> Option<String> {
     let report = task.report.as_ref()?;
     if task.list.is_some() {
         let names = [&report.for_queue, &report.for_team, &report.for_agent];
@@ -89,11 +88,11 @@ fn filter(task: &ReportEmailTask, language: Language) -> Option<String> {
     }
     let titles: Vec<&str> = report.only.iter().map(|name| title_of(task, name)).collect();
     (report.group_by() > ReportGrouping::Name && !titles.is_empty())
-        .then(|| format!("{}: {}", texts_for(language).subject(report.of()), titles.join(", ")))
+        .then(|| format!("{}: {}", texts.subject(report.of()), titles.join(", ")))
 }
 
 /// Returns the table's cells: the header, the rows and then the total.
-fn lines(table: &ReportTable, language: Language) -> Vec<Vec<String>> {
+fn lines(table: &ReportTable, texts: ReportTranslations) -> Vec<Vec<String>> {
     if table.rows.is_empty() {
         return Vec::new();
     }
@@ -103,7 +102,7 @@ fn lines(table: &ReportTable, language: Language) -> Vec<Vec<String>> {
     for row in table.rows.iter().take(ROWS_MAX).chain(&table.total) {
         let cells = columns.clone().map(|(index, column)| {
             let [current, earlier] = [&row.current, &row.earlier]
-                .map(|values| cell(column.format, values[index], language));
+                .map(|values| cell(column.format, values[index], texts));
             if table.is_compared { format!("{current} ({earlier})") } else { current }
         });
         lines.push(row.labels.iter().cloned().chain(cells).collect());
@@ -111,8 +110,8 @@ fn lines(table: &ReportTable, language: Language) -> Vec<Vec<String>> {
     lines
 }
 
-fn notes(task: &ReportEmailTask, table: &ReportTable, language: Language) -> Vec<String> {
-    let text = |key| texts_for(language).email(key);
+fn notes(task: &ReportEmailTask, table: &ReportTable, texts: ReportTranslations) -> Vec<String> {
+    let text = |key| texts.email(key);
     let more = table.rows.len().saturating_sub(ROWS_MAX);
     let compared = match &task.compared_days[..] {
         [first, last] => day_range(first, last),
@@ -129,15 +128,15 @@ fn notes(task: &ReportEmailTask, table: &ReportTable, language: Language) -> Vec
 }
 
 /// Formats a statistic in the same way as the reports in the web application.
-fn cell(format: ColumnFormat, value: Option<u64>, language: Language) -> String {
+fn cell(format: ColumnFormat, value: Option<u64>, texts: ReportTranslations) -> String {
     let Some(value) = value else { return "–".to_owned() };
     let seconds = (value + 500) / 1_000;
     match format {
         ColumnFormat::Count => value.to_string(),
         ColumnFormat::Ratio => {
-            format!("{}{}", (value + 5) / 10, texts_for(language).email("percent"))
+            format!("{}{}", (value + 5) / 10, texts.email("percent"))
         }
-        ColumnFormat::Score => report_csv::decimal(value, 2, language),
+        ColumnFormat::Score => report_csv::decimal(value, 2, texts),
         ColumnFormat::Time if seconds < 3_600 => format!("{}:{:02}", seconds / 60, seconds % 60),
         ColumnFormat::Time => {
             format!("{}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60)

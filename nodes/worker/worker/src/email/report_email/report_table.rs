@@ -257,14 +257,13 @@ fn rows_by_name(report: &Report, reply: StatsReply) -> Vec<ReportEmailRow> {
 mod tests {
     use api_types::report_columns::{COLUMNS, HISTORY_COLUMNS};
     use proto::v1::{ChannelFilter, IntervalRecord, VisitCounts};
-    use speech::Language;
 
-    use super::{super::report_translations::texts_for, *};
+    use super::*;
 
     fn table(report: Report, task: ReportEmailTask) -> ReportTable {
         ReportTable::of(
             &ReportEmailTask { report: Some(report), ..task },
-            texts_for(Language::English),
+            ReportTranslations::of("en"),
         )
     }
 
