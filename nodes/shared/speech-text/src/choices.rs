@@ -3,10 +3,11 @@
 use core_types::v1::GrammarIntent;
 
 use crate::{
-    language::{Language, WordList},
+    language::Language,
     negation::is_negation,
     spoken_digits,
     tokenizer::{Boundary, Word, starts_with},
+    vocabulary::Vocabulary,
 };
 
 /// Returns the choice that the caller names by its number, as in "three" or "the second one".
@@ -40,19 +41,12 @@ pub(crate) fn without_rejections(words: &[Word], language: Language) -> Vec<Word
 
 /// Returns the index that an ordinal number stands for, if it is the whole answer.
 fn ordinal(words: &[Word], language: Language) -> Option<usize> {
-    let stems = match language {
-        Language::English => "first second third fourth fifth sixth seventh eighth ninth",
-        Language::German => "erste zweite dritte vierte fünfte sechste siebte achte neunte",
-        Language::Russian => "перв втор трет четверт пяты шесто седьм восьм девяты",
-        Language::French => "premi deuxième troisième quatrième cinquième sixième septième",
-        Language::Other => "",
-    };
-    let fillers = WordList("one option choice take nehme вариант choix");
+    let Vocabulary { ordinals, choice_fillers: fillers, .. } = language.vocabulary();
     let mut content = (words.iter().enumerate())
         .filter(|(_, word)| !language.is_stop_word(&word.text) && !fillers.contains(&word.text));
     let (Some((at, word)), None) = (content.next(), content.next()) else { return None };
     // "Just a second" asks for time.
     let previous = at.checked_sub(1).map(|previous| words[previous].text.as_str());
-    let index = stems.split_ascii_whitespace().position(|stem| word.text.starts_with(stem));
+    let index = usize::from(ordinals.get_by_prefix(&word.text)?).checked_sub(1);
     index.filter(|_| !matches!(previous, Some("a" | "one")))
 }

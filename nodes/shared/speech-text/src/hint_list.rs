@@ -82,15 +82,8 @@ pub(crate) fn detect_echo(grammar: &SpeechGrammar, utterance: &[Word]) -> Echo {
 /// Returns the digits, after the commands. Without those, the engine would turn a command into a
 /// digit too.
 fn digit_hints(grammar: &SpeechGrammar) -> Vec<&'static str> {
-    let commands: &[&str] = match Language::from_code(&grammar.language) {
-        _ if !grammar.accepts_commands => &[],
-        Language::English => &["Agent", "Repeat"],
-        Language::German => &["Mitarbeiter", "Wiederholen"],
-        Language::Russian => &["Оператор", "Повторите"],
-        Language::French => &["Conseiller", "Répétez"],
-        Language::Other => &[],
-    };
-    [commands, &DIGIT_HINTS].concat()
+    let commands = Language::from_code(&grammar.language).vocabulary().command_hints.iter();
+    commands.filter(|_| grammar.accepts_commands).chain(DIGIT_HINTS).collect()
 }
 
 /// Returns the hints in the grammar's order. Each has at least one word.

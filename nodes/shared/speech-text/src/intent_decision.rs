@@ -65,8 +65,9 @@ pub(crate) fn decide(
 
     let doubt = meaning.filter(|_| decision.is_certain() && !is_yes_or_no).and_then(|meaning| {
         let intent = grammar.intents.iter().find(|it| it.name == decision.intent)?;
-        let is_example = |it: &String| has_reversal(&words(it, language).collect::<Vec<_>>());
-        if has_reversal(said) && !intent.phrases.iter().any(is_example) {
+        let is_example =
+            |it: &String| has_reversal(&words(it, language).collect::<Vec<_>>(), language);
+        if has_reversal(said, language) && !intent.phrases.iter().any(is_example) {
             return Some(MatchReason::Negated);
         }
         // Example sentences describe an intent better than a keyword that happens to occur.

@@ -6,14 +6,13 @@
 //! - Transcripts use [`is_hallucination`] and [`redact`].
 //! - Search and categories use [`index_terms`], [`SearchQuery`] and [`contains_phrase`].
 //!
-//! English, German, Russian and French have yes and no, commands, number words and negation, and
-//! the first three have stemming. In other languages, words
-//! match only as they are written or with small errors. A language is an ISO 639-1 code with an
-//! optional region, and an empty code means English.
+//! Each language with a file in `languages` has yes and no, commands, number words and negation.
+//! English, German and Russian also have stemming. In other languages, words match only as they are
+//! written or with small errors. A language is an ISO 639-1 code with an optional region, and an
+//! empty code means English.
 
 mod choices;
 mod commands;
-mod digit_homophones;
 mod hallucinations;
 mod hint_list;
 mod intent_decision;
@@ -31,6 +30,7 @@ pub mod slots;
 mod spoken_digits;
 mod stemming;
 mod tokenizer;
+mod vocabulary;
 mod yes_no;
 
 pub use hallucinations::is_hallucination;

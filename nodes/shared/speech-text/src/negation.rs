@@ -4,9 +4,10 @@
 //! complaints count as harmless. Any other negation makes the caller confirm.
 
 use crate::{
-    language::{Language, WordList},
+    language::Language,
     stemming::stem,
-    tokenizer::{Boundary, Word, starts_with},
+    tokenizer::{Boundary, Word},
+    vocabulary::Vocabulary,
 };
 
 /// How the negations of an utterance affect a phrase in it.
@@ -18,61 +19,21 @@ pub(crate) enum Polarity {
     Negated,
 }
 
-/// The words that begin a new clause even without a comma.
-const CONJUNCTIONS: WordList = WordList("but because aber sondern weil но а потому mais");
-
-/// The words that tie a clause to the previous one, as in "ich will nicht, dass Sie kündigen".
-const SUBORDINATORS: WordList = WordList("that to dass zu чтобы что");
-
-/// The words after which a negation is about the caller's wish or topic.
-const REJECTIONS: WordList = WordList(
-    "want need about calling interested um wegen will möchte brauche darum хочу нужно нужен нужна \
-     надо veux voudrais besoin",
-);
-
-/// The words that may precede the negation of a refusal, as in "please do not" and "anything but".
-const REFUSAL_OPENINGS: WordList =
-    WordList("no please do definitely anything everything other rather nein bitte нет только");
-
-/// The words after a negation that express doubt, and reject nothing.
-const DOUBTS: WordList = WordList("sure know sicher знаю уверен уверена");
-
-/// The words after which a negation denies an earlier request, as in "I never asked to leave".
-const REQUESTS: WordList =
-    WordList("ask asked said say meant mean requested wanted wollte gebeten просил просила");
-
-/// The words that take a request back without a negation.
-const REVERSALS: WordList = WordList(
-    "stop undo revoke retract stoppen rückgängig widerrufen zurücknehmen передумал передумала отозвать",
-);
-
 /// Returns true if the words may take a request back, as "stop the cancellation" does.
-pub(crate) fn has_reversal(words: &[Word]) -> bool {
-    let phrases = ["changed my mind", "changed our mind", "anders überlegt"];
-    (0..words.len()).any(|index| {
-        REVERSALS.contains(&words[index].text)
-            || phrases.iter().any(|phrase| starts_with(&words[index..], phrase))
-    })
+pub(crate) fn has_reversal(words: &[Word], language: Language) -> bool {
+    let reversals = &language.vocabulary().reversals;
+    (0..words.len()).any(|index| reversals.match_length(&words[index..]).is_some())
 }
 
 pub(crate) fn is_negation(word: &str, language: Language) -> bool {
-    WordList(match language {
-        Language::English => "not no never nothing neither nor none without except instead unable",
-        Language::German => {
-            "nicht nichts nein kein keine keinen keinem keiner keines nie niemals weder ohne \
-             ausser statt anstatt keinesfalls"
-        }
-        Language::Russian => "не нет ни никогда без кроме вместо",
-        Language::French => "pas non jamais rien sans sauf aucun aucune",
-        Language::Other => "",
-    })
-    .contains(word)
+    language.vocabulary().negations.contains(word)
 }
 
 /// The clauses and negations of an utterance.
 pub(crate) struct Negations<'a> {
     words: &'a [Word],
     language: Language,
+    vocabulary: &'static Vocabulary,
     /// The number of each word's clause.
     clauses: Vec<usize>,
     /// The positions of the negations.
@@ -81,12 +42,13 @@ pub(crate) struct Negations<'a> {
 
 impl<'a> Negations<'a> {
     pub(crate) fn new(words: &'a [Word], language: Language) -> Self {
+        let vocabulary = language.vocabulary();
         let mut clause = 0;
         let clauses = words.iter().map(|word| {
             clause += usize::from(match word.boundary {
                 Boundary::Sentence => true,
-                Boundary::Clause => !SUBORDINATORS.contains(&word.text),
-                Boundary::Word => CONJUNCTIONS.contains(&word.text),
+                Boundary::Clause => !vocabulary.subordinators.contains(&word.text),
+                Boundary::Word => vocabulary.conjunctions.contains(&word.text),
             });
             clause
         });
@@ -99,16 +61,14 @@ impl<'a> Negations<'a> {
                 )
         };
         let positions = (0..words.len()).filter(is_negative).collect();
-        Self { words, language, clauses: clauses.collect(), positions }
+        Self { words, language, vocabulary, clauses: clauses.collect(), positions }
     }
 
     /// Returns the position of the negation that belongs to the `matched` words of a phrase such
     /// as "does not work", and whether it clearly does.
     pub(crate) fn find_for(&self, matched: &[usize]) -> Option<(usize, bool)> {
-        let stopped = (0..self.words.len()).filter(|&index| {
-            WordList("stopped stops quit перестал перестала перестало")
-                .contains(&self.words[index].text)
-        });
+        let stopped = (0..self.words.len())
+            .filter(|&index| self.vocabulary.stopped.contains(&self.words[index].text));
         (self.positions.iter().copied().chain(stopped))
             .filter(|&negation| matched.iter().any(|&m| self.clauses[m] == self.clauses[negation]))
             .map(|negation| (negation, matched.iter().any(|&m| self.governs(negation, m))))
@@ -139,8 +99,7 @@ impl<'a> Negations<'a> {
                 if is_retraction { Polarity::Negated } else { Polarity::Affirmed }
             } else {
                 // The first word of "No, billing" answers an earlier question.
-                let is_answer =
-                    is_alone && WordList("no nein нет non").contains(&self.words[negation].text);
+                let is_answer = is_alone && self.vocabulary.no.contains(&self.words[negation].text);
                 let is_earlier_sentence = first > negation + 3
                     && self.words[negation + 1..=first].iter().any(is_sentence_start);
                 if is_answer || is_earlier_sentence {
@@ -182,13 +141,16 @@ impl<'a> Negations<'a> {
         let has_free_word_order = !matches!(self.language, Language::English);
         self.objections().any(|negation| {
             let text = |index: usize| self.words[index].text.as_str();
-            let is_opening = self
-                .clause_words(negation)
-                .take_while(|it| *it < negation)
-                .all(|it| CONJUNCTIONS.contains(text(it)) || REFUSAL_OPENINGS.contains(text(it)));
+            let is_opening =
+                self.clause_words(negation).take_while(|it| *it < negation).all(|it| {
+                    self.vocabulary.conjunctions.contains(text(it))
+                        || self.vocabulary.refusal_openings.contains(text(it))
+                });
             let is_about_wish = self.clause_words(negation).any(|index| {
                 let is_in_reach = has_free_word_order || (negation..=negation + 2).contains(&index);
-                is_in_reach && (REJECTIONS.contains(text(index)) || REQUESTS.contains(text(index)))
+                is_in_reach
+                    && (self.vocabulary.wishes.contains(text(index))
+                        || self.vocabulary.earlier_requests.contains(text(index)))
             });
             // "Nothing works" begins with a negation too, but is a complaint.
             (is_opening && !["nothing", "nichts"].contains(&text(negation))) || is_about_wish
@@ -199,8 +161,10 @@ impl<'a> Negations<'a> {
     fn objections(&self) -> impl Iterator<Item = usize> {
         self.positions.iter().copied().filter(|&negation| {
             let is_alone = self.clause_words(negation).all(|it| self.positions.contains(&it));
-            let is_unsure =
-                self.words.get(negation + 1).is_some_and(|it| DOUBTS.contains(&it.text));
+            let is_unsure = self
+                .words
+                .get(negation + 1)
+                .is_some_and(|it| self.vocabulary.certainty.contains(&it.text));
             !is_alone && !is_unsure && !self.is_complaint(negation, &[])
         })
     }
@@ -218,12 +182,9 @@ impl<'a> Negations<'a> {
             // The negation may stand on either side of a German or French verb, and far from it.
             let mut clause = self.clause_words(negation);
             return negation.abs_diff(position) <= 6
-                && !clause.any(|index| REJECTIONS.contains(&self.words[index].text));
+                && !clause.any(|index| self.vocabulary.wishes.contains(&self.words[index].text));
         }
-        let skipped = WordList(
-            "longer more even really currently always yet seem seems appear to be been is able \
-             get it have has a an the any my очень совсем всегда могу может получается удается",
-        );
+        let skipped = &self.vocabulary.negation_fillers;
         // Russian also says "интернета нет".
         (self.words[negation].text == "нет" && position + 1 == negation)
             || (negation < position
@@ -232,33 +193,17 @@ impl<'a> Negations<'a> {
 
     /// Returns true if the negation reports a problem, as in "I didn't get my invoice".
     fn is_complaint(&self, negation: usize, matched: &[usize]) -> bool {
-        if !WordList("not never unable nicht nie kein keine keinen не pas jamais")
-            .contains(&self.words[negation].text)
-        {
+        if !self.vocabulary.verb_negations.contains(&self.words[negation].text) {
             return false;
         }
         let follows_can = negation
             .checked_sub(1)
             .is_some_and(|previous| matches!(self.words[previous].text.as_str(), "can" | "could"));
-        let beginnings = WordList(match self.language {
-            Language::English => {
-                "understand receiv get arriv work correct right find open load recogni able"
-            }
-            Language::German => {
-                "versteh verstand erhalt bekomm angekomm funktionier stimm richtig korrekt find \
-                 kann konnte"
-            }
-            Language::Russian => {
-                "понима понят получ приш приход работа могу может удает открыва вижу"
-            }
-            Language::French => "compren compris reçu reçoi march fonctionn trouv peux arriv",
-            Language::Other => "",
-        });
         follows_can
             || self.words[negation].text == "unable"
             || self.clause_words(negation).any(|index| {
                 !matched.contains(&index)
-                    && beginnings.contains_prefix_of(&self.words[index].text)
+                    && self.vocabulary.complaints.contains_prefix_of(&self.words[index].text)
                     && self.governs(negation, index)
             })
     }

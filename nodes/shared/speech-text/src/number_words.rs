@@ -1,4 +1,4 @@
-//! The words for numbers in English, German, Russian and French.
+//! The meanings of number words, and how they combine.
 
 use crate::language::Language;
 
@@ -15,60 +15,18 @@ pub(crate) enum NumberWord {
     Large,
 }
 
-// Each table lists values in ascending order. A slash separates the words for one value.
-const ENGLISH_SMALL: &str = "zero/oh/o/nought one two three four five six seven eight nine ten \
-    eleven twelve thirteen fourteen fifteen sixteen seventeen eighteen nineteen";
-const ENGLISH_TENS: &str = "twenty thirty forty fifty sixty seventy eighty ninety";
-const GERMAN_SMALL: &str = "null eins zwei/zwo drei vier fünf/fuenf sechs sieben acht neun zehn \
-    elf zwölf/zwoelf dreizehn vierzehn fünfzehn sechzehn siebzehn achtzehn neunzehn";
-const GERMAN_TENS: &str = "zwanzig dreissig vierzig fünfzig sechzig siebzig achtzig neunzig";
-const RUSSIAN_SMALL: &str = "ноль/нуль один/одна/единица два/две/двойка три/тройка \
-    четыре/четверка пять/пятерка шесть/шестерка семь/семерка восемь/восьмерка девять/девятка \
-    десять/десятка одиннадцать двенадцать тринадцать четырнадцать пятнадцать шестнадцать \
-    семнадцать восемнадцать девятнадцать";
-const RUSSIAN_TENS: &str =
-    "двадцать тридцать сорок пятьдесят шестьдесят семьдесят восемьдесят девяносто";
-const RUSSIAN_HUNDREDS: &str =
-    "сто двести триста четыреста пятьсот шестьсот семьсот восемьсот девятьсот";
-
-const FRENCH_SMALL: &str = "zéro/zero un/une deux trois quatre cinq six sept huit neuf dix onze \
-    douze treize quatorze quinze seize";
-const FRENCH_TENS: &str =
-    "vingt/vingts trente quarante cinquante soixante septante huitante nonante";
-
 /// Returns the meaning of a normalised word, if it is a number word in `language`.
 pub(crate) fn number_word(word: &str, language: Language) -> Option<NumberWord> {
-    let value = match (language, word) {
-        (Language::English, "hundred") | (Language::French, "cent" | "cents") => {
-            return Some(NumberWord::Hundred);
-        }
-        (Language::English, "double") | (Language::German, "doppel" | "zweimal") => {
-            return Some(NumberWord::Repeat(2));
-        }
-        (Language::English, "triple" | "treble") | (Language::German, "dreimal") => {
-            return Some(NumberWord::Repeat(3));
-        }
-        (Language::English, "thousand" | "million")
-        | (Language::German, "million" | "millionen")
-        | (Language::French, "mille" | "million" | "millions")
-        | (
-            Language::Russian,
-            "тысяча" | "тысячи" | "тысяч" | "миллион" | "миллиона" | "миллионов",
-        ) => {
-            return Some(NumberWord::Large);
-        }
-        (Language::German, _) if word.contains("tausend") => return Some(NumberWord::Large),
-        (Language::English, _) => {
-            position(ENGLISH_SMALL, word).or_else(|| tens(ENGLISH_TENS, word))
-        }
-        (Language::German, _) => german_value(word),
-        (Language::Russian, _) => position(RUSSIAN_SMALL, word)
-            .or_else(|| tens(RUSSIAN_TENS, word))
-            .or_else(|| Some((position(RUSSIAN_HUNDREDS, word)? + 1) * 100)),
-        (Language::French, _) => position(FRENCH_SMALL, word).or_else(|| tens(FRENCH_TENS, word)),
-        (Language::Other, _) => None,
-    };
-    value.map(NumberWord::Value)
+    let vocabulary = language.vocabulary();
+    match language {
+        _ if vocabulary.hundred.contains(word) => Some(NumberWord::Hundred),
+        _ if vocabulary.double.contains(word) => Some(NumberWord::Repeat(2)),
+        _ if vocabulary.triple.contains(word) => Some(NumberWord::Repeat(3)),
+        _ if vocabulary.large_numbers.contains(word) => Some(NumberWord::Large),
+        Language::German if word.contains("tausend") => Some(NumberWord::Large),
+        Language::German => german_value(word).map(NumberWord::Value),
+        _ => vocabulary.numbers.get(word).map(NumberWord::Value),
+    }
 }
 
 /// Returns true if `next` fills the trailing zeros of `value`, as in "twenty three". German puts
@@ -85,15 +43,6 @@ pub(crate) fn continues(value: u16, next: u16, language: Language) -> bool {
     language != Language::German && (1..room).contains(&next)
 }
 
-fn position(table: &str, word: &str) -> Option<u16> {
-    let mut entries = (0..).zip(table.split_ascii_whitespace());
-    entries.find(|(_, forms)| forms.split('/').any(|form| form == word)).map(|(index, _)| index)
-}
-
-fn tens(table: &str, word: &str) -> Option<u16> {
-    Some((position(table, word)? + 2) * 10)
-}
-
 /// Parses a word such as "dreihundertvierundzwanzig".
 fn german_value(word: &str) -> Option<u16> {
     let Some((hundreds, rest)) = word.split_once("hundert") else {
@@ -108,13 +57,16 @@ fn german_value(word: &str) -> Option<u16> {
 }
 
 fn german_below_100(word: &str) -> Option<u16> {
+    let numbers = &Language::German.vocabulary().numbers;
     match word.split_once("und") {
-        Some((unit, rest)) => Some(german_unit(unit)? + tens(GERMAN_TENS, rest)?),
-        None => position(GERMAN_SMALL, word).or_else(|| tens(GERMAN_TENS, word)),
+        Some((unit, rest)) => {
+            Some(german_unit(unit)? + numbers.get(rest).filter(|tens| *tens >= 20)?)
+        }
+        None => numbers.get(word),
     }
 }
 
 fn german_unit(word: &str) -> Option<u16> {
     let word = if word == "ein" { "eins" } else { word };
-    position(GERMAN_SMALL, word).filter(|unit| (1..10).contains(unit))
+    Language::German.vocabulary().numbers.get(word).filter(|unit| (1..10).contains(unit))
 }

@@ -283,7 +283,7 @@ impl Utterance<'_> {
 
     /// Offers the last request in an answer such as "billing, no wait, support".
     fn match_self_correction(&self, words: &[Word]) -> Option<RecognitionResult> {
-        let (before, after) = split_at_self_correction(words)?;
+        let (before, after) = split_at_self_correction(words, self.language)?;
         let (first, last) = (self.match_intent(before)?, self.match_intent(after)?);
         (first.intent != last.intent)
             .then(|| RecognitionResult { intent: last.intent, ..matched(false) })

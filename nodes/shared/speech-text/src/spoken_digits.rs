@@ -5,22 +5,14 @@
 use std::ops::RangeInclusive;
 
 use crate::{
-    digit_homophones::{homophone, near_miss},
     language::{HESITATIONS, Language, WordList},
     negation::is_negation,
     number_words::{NumberWord, continues, number_word},
-    tokenizer::{Boundary, Word, starts_with},
+    tokenizer::{Boundary, Word},
 };
 
-/// The endings of answers such as "nine out of ten".
-const SCALES: &str = "out of ten|out of 10|out of five|out of 5|von zehn|von 10|von fünf|von 5|\
-    из десяти|из 10|из пяти|из 5|sur dix|sur 10|sur cinq|sur 5";
 /// The most digits of a score or a quantity. Such a short number often occurs by accident.
 const SHORT_DIGITS_MAX: usize = 2;
-/// The words with which callers correct themselves.
-const CORRECTIONS: WordList = WordList(
-    "no sorry mean actually rather nein entschuldigung quatsch нет извините вернее точнее non pardon",
-);
 const UNIT_SIGNS: [char; 8] = ['$', '€', '£', '₽', '%', '½', '¼', '¾'];
 
 /// The digits of an answer.
@@ -41,7 +33,7 @@ pub(crate) fn parse(
     let mut words = words.to_vec();
     words.retain(|word| !HESITATIONS.contains(&word.text));
     if is_short {
-        remove_scale(&mut words);
+        remove_scale(&mut words, language);
     }
     let reader = Reader { text, language, length, is_short };
     let written = reader.only_number(&words).or_else(|| reader.corrected_number(&words));
@@ -83,7 +75,9 @@ impl Reader<'_> {
 
     /// Returns the number after the caller's last self-correction, as in "123, no, sorry, 124".
     fn corrected_number(&self, words: &[Word]) -> Option<SpokenDigits> {
-        let at = words.iter().rposition(|word| CORRECTIONS.contains(&word.text))?;
+        let at = words
+            .iter()
+            .rposition(|word| self.language.vocabulary().number_corrections.contains(&word.text))?;
         Some(SpokenDigits { is_certain: false, ..self.only_number(&words[at + 1..])? })
     }
 
@@ -100,8 +94,10 @@ impl Reader<'_> {
             let clause_start = words[..=start].iter().rposition(|it| it.boundary != Boundary::Word);
             let before = &words[clause_start.unwrap_or(0)..start];
             let is_negation = |word: &Word| {
+                let vocabulary = self.language.vocabulary();
                 is_negation(&word.text, self.language)
-                    && !WordList("no nein нет non").contains(&word.text)
+                    && (!vocabulary.no.contains(&word.text)
+                        || vocabulary.verb_negations.contains(&word.text))
             };
             let previous = before.iter().rfind(|word| !self.language.is_stop_word(&word.text));
             if previous.is_some_and(is_negation) || self.is_amount(run) {
@@ -146,6 +142,8 @@ impl Reader<'_> {
             word.text.bytes().all(|byte| byte.is_ascii_digit())
                 || number_word(&word.text, self.language).is_some()
         };
+
+        let vocabulary = self.language.vocabulary();
         match (self.language, word.text.as_str()) {
             // "That one" and "one moment" are not numbers.
             (Language::English, "one") | (Language::Russian, "один" | "одна") => {
@@ -164,9 +162,16 @@ impl Reader<'_> {
                 is_among(previous, "vingt trente quarante cinquante soixante septante nonante")
                     && is_among(next, "un une onze")
             }
+            // "Treinta y dos" is one number, but "dos y tres" is two.
+            (_, text) if vocabulary.number_joiners.contains(text) => {
+                let value = |word: Option<&Word>| vocabulary.numbers.get(&word?.text);
+                let values = value(previous).zip(value(next));
+                values.is_some_and(|(value, next)| continues(value, next, self.language))
+            }
             // The article precedes a noun, or a score as in "je donne un cinq".
-            (Language::French, "un" | "une") => {
-                is_among(previous, "et") || next.is_none_or(|it| is_numeric(it) && !self.is_short)
+            (_, text) if vocabulary.articles.contains(text) => {
+                previous.is_some_and(|it| vocabulary.number_joiners.contains(&it.text))
+                    || next.is_none_or(|it| is_numeric(it) && !self.is_short)
             }
             _ => is_numeric(word),
         }
@@ -204,8 +209,12 @@ impl Reader<'_> {
             let is_interjection = self.language == Language::English
                 && matches!(word.text.as_str(), "oh" | "o")
                 && !self.is_number(words, index);
-            if let Some(digit) =
-                homophone(&word.text, self.language).or(is_interjection.then_some(0))
+            if let Some(digit) = self
+                .language
+                .vocabulary()
+                .homophones
+                .get(&word.text)
+                .or(is_interjection.then_some(0))
                 && (is_digit(index + 1) || index.checked_sub(1).is_some_and(is_digit))
             {
                 replaced.get_or_insert_with(|| words.to_vec())[index].text = digit.to_string();
@@ -222,43 +231,23 @@ impl Reader<'_> {
             (&[word], _) | (_, [word]) if self.length.contains(&1) => &word.text,
             _ => return None,
         };
-        let same = homophone(word, self.language);
-        let digit = same.or_else(|| near_miss(word, self.language))?;
+        // One spoken word gives an engine no context, so it prefers a frequent word such as "for".
+        let same = self.language.vocabulary().homophones.get(word);
+        let digit = same.or_else(|| self.language.vocabulary().near_misses.get(word))?;
         // "Thank you too" is no score.
         let is_certain = same.is_some() && words.len() == 1;
         Some(SpokenDigits { digits: digit.to_string(), is_certain })
     }
 }
 
-/// Returns true for a word that may accompany a score. "To" and "for" may not, because they sound
-/// like digits.
 fn is_filler(word: &str, language: Language) -> bool {
-    let fillers = match language {
-        Language::English => {
-            "a the my it that is i would will say give you number account customer order code pin \
-             zip score rating stars points please thanks thank yes yeah ok okay sure well so \
-             think guess then because"
-        }
-        Language::German => {
-            "eine die das meine es ist lautet ich gebe würde sagen ihnen nummer kundennummer \
-             kontonummer bestellnummer postleitzahl note punkte sterne bitte danke ja ok okay also"
-        }
-        Language::Russian => {
-            "мой моя это я ставлю поставлю номер счета заказа договора код оценка балл балла \
-             баллов пожалуйста спасибо да ну так"
-        }
-        Language::French => {
-            "le la mon ma c est je donne dirais vous note numéro points étoiles s il plaît merci oui"
-        }
-        Language::Other => "",
-    };
-    WordList(fillers).contains(word)
+    language.vocabulary().number_fillers.contains(word)
 }
 
-fn remove_scale(words: &mut Vec<Word>) {
+/// Removes the ending of an answer such as "nine out of ten".
+fn remove_scale(words: &mut Vec<Word>, language: Language) {
     let scale = (0..words.len()).find_map(|start| {
-        let scale = SCALES.split('|').find(|scale| starts_with(&words[start..], scale))?;
-        Some(start..start + scale.split(' ').count())
+        Some(start..start + language.vocabulary().scales.match_length(&words[start..])?)
     });
     words.drain(scale.unwrap_or_default());
 }
@@ -308,13 +297,21 @@ fn next_group(words: &[Word], language: Language) -> Option<(String, usize)> {
             _ => {}
         }
     }
+
+    let joiners = &language.vocabulary().number_joiners;
     loop {
         // French says "vingt et un" for 21, and "quatre-vingts" for 80.
-        let index = used + usize::from(following(used).is_some_and(|word| word.text == "et"));
+        let index =
+            used + usize::from(following(used).is_some_and(|word| joiners.contains(&word.text)));
         let Some(NumberWord::Value(next)) = number_at(index) else { break };
+        // The Spanish "treinta dos" is two numbers, because 32 is "treinta y dos".
+        let lacks_joiner = language != Language::French
+            && joiners.first().is_some()
+            && index == used
+            && value % 100 != 0;
         if language == Language::French && value % 100 == 4 && next == 20 {
             value += 76;
-        } else if continues(value, next, language) {
+        } else if continues(value, next, language) && !lacks_joiner {
             value += next;
         } else {
             break;

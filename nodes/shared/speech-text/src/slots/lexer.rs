@@ -180,7 +180,7 @@ fn compound(word: &str, vocabulary: &Vocabulary) -> Option<Vec<Token>> {
             [Token::Scales(scale)] => Some(vec![Token::Quarters(2), Token::Scale(*scale)]),
             _ => None,
         },
-        Language::English | Language::French | Language::Other => None,
+        Language::English | Language::French | Language::Listed(_) | Language::Other => None,
     }
 }
 

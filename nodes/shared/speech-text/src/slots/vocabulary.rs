@@ -87,7 +87,7 @@ impl Vocabulary {
             Language::German => &german::VOCABULARY,
             Language::Russian => &russian::VOCABULARY,
             Language::French => &french::VOCABULARY,
-            Language::Other => &DIGITS_ONLY,
+            Language::Listed(_) | Language::Other => &DIGITS_ONLY,
         }
     }
 

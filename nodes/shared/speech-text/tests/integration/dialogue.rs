@@ -47,6 +47,33 @@ fn confirmation_of_an_intent_accepts_a_correction() {
 }
 
 #[test]
+fn spanish_no_before_a_verb_negates_it() {
+    let menu =
+        || grammar("es", &[("billing", &["factura"]), ("support", &["soporte", "no funciona"])]);
+    check(
+        &with_commands(menu()),
+        "billing: La factura | No entiendo mi factura | No me ha llegado la factura | No, la factura
+         support: Mi teléfono no funciona | Necesito soporte
+         !agent: Un agente, por favor | Quiero hablar con una persona | No, quiero un asesor
+         !repeat: ¿Puede repetir? | ¿Cómo? | No le he entendido | Otra vez, por favor
+         -: No quiero un agente | El agente fue amable",
+    );
+    check(
+        &offering("billing", menu()),
+        "yes: Sí | Si | Sí, señor | Claro que sí | Correcto | Así es | Sí, la factura
+         no: No | No, gracias | No gracias | No es correcto | Claro que no | Creo que no | No, no
+         support: No, necesito soporte | No, mi teléfono no funciona | No funciona
+         yes?: Probablemente | Sí, pero no hoy
+         -: No sé | No estoy segura",
+    );
+    for text in ["No quiero soporte", "No es soporte"] {
+        assert_ne!(crate::summary(&menu(), text), "support");
+        assert_ne!(crate::summary(&offering("billing", menu()), text), "support");
+    }
+    assert_eq!(speech_text::hints(&offering("billing", menu())), "sí, no.");
+}
+
+#[test]
 fn caller_who_corrects_their_request_is_offered_the_last_one() {
     check(&english(), "support?: billing no wait support | Billing. No, sorry, it's broken.");
 }

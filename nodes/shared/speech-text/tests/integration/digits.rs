@@ -34,7 +34,17 @@ fn digits_are_read_from_numerals_and_words() {
          718005: soixante et onze quatre-vingts zéro cinq
          305: trois cent cinq",
     );
-    check(&digits_grammar("es", 3, 6), "123: 1 2 3 | es el 123\n-: uno dos tres");
+    check(
+        &digits_grammar("es", 3, 6),
+        "123: 1 2 3 | uno dos tres | ciento veintitrés | Es el doce, tres | No, uno dos tres
+         3271: treinta y dos setenta y uno
+         302: treinta dos | trescientos dos
+         545: quinientos cuarenta y cinco
+         123?: uno dos cuatro, perdón, uno dos tres | no es uno dos tres
+         -: dos mil | un momento",
+    );
+    check(&digits_grammar("es", 1, 2), "5: le doy un cinco | cinco de cinco\n1: Uno.\n9?: nuevo");
+    check(&digits_grammar("it", 3, 6), "123: 1 2 3 | è il 123\n-: uno due tre");
     assert_eq!(hints(&digits_grammar("en", 3, 6)), "");
 }
 
