@@ -24,5 +24,5 @@ export function defaultRecipients(customer: Customer | undefined, messages: read
   const { from = '', reply_to = '', to: written = [], cc = [] } = messages.findLast(involves)?.email ?? {};
   // An only recipient is this inbox, even if that address is not among its aliases.
   const others = [reply_to || from, ...written.length > 1 ? written : [], ...cc];
-  return { to, cc: [...new Set(others)].filter((address) => address && address !== to && !own.includes(address)).join(', ') };
+  return { to, cc: [...new Set(others)].filter((address) => address.includes('@') && address !== to && !own.includes(address)).join(', ') };
 }

@@ -8,7 +8,7 @@ CREATE TABLE blocked_senders (
     PRIMARY KEY (tenant, inbox, address)
 );
 
--- Who has written in an e-mail thread besides its customer, so that an erasure finds their messages.
+-- Who has written or got an e-mail in a thread besides its customer, so that an erasure finds them.
 CREATE TABLE conversation_writers (
     conversation_id TEXT COLLATE "C" NOT NULL,
     email TEXT COLLATE "C" NOT NULL,

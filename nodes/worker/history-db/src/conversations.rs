@@ -22,6 +22,7 @@ mod journal;
 mod objects;
 mod other_writers;
 mod reading;
+mod redaction;
 mod removal;
 mod rows;
 mod search;

@@ -5,23 +5,19 @@
 //! conversations as expired that a lost message has continued. Each deletion therefore first checks,
 //! under the lock, that no entry follows the database's position.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use api_types::{
     TenantName,
-    v1::{ConversationMessage, ConversationState, MessageCleanup, MessageJournalEntry},
+    v1::{ConversationState, MessageCleanup, MessageJournalEntry},
 };
 use futures::future::try_join_all;
 use prost::Message as _;
 
 use super::{
     MessageStore,
-    customers::id_of,
     erasure::{CONVERSATIONS_PER_STEP, delete_conversations},
     journal::{Freshness, Lock},
     objects::entry_name,
-    removal,
-    rows::{MessageRow, public_message},
+    redaction::CurrentRows,
 };
 use crate::{
     Error, Transaction, Value,
@@ -204,22 +200,13 @@ impl MessageStore {
         }
         let entries = try_join_all(reads).await?;
 
-        let stored = entries.iter().flatten().flat_map(|entry| &entry.conversations);
-        let keys = stored.map(|it| vec![call_id(id_of(it)).into()]).collect();
-        let sql = "SELECT conversation_id FROM stored_conversations WHERE conversation_id = $1";
-        let existing: Vec<String> = journal.tx.fetch_each(sql, keys).await?;
-        let existing: BTreeSet<u64> = existing.iter().map(|id| parse_id(id)).collect();
-
-        let sql = "SELECT @columns FROM stored_conversation_messages
-            WHERE tenant = $1 AND position = $2";
-        let keys = positions.iter().map(|it| vec![tenant.into(), signed(*it).into()]).collect();
-        let current: Vec<MessageRow> = journal.tx.fetch_each(sql, keys).await?;
-        let current = current.into_iter().map(|row| (row.conversation, public_message(row)));
-        let current = current.map(|(id, message)| ((id, message.number), message)).collect();
+        let current =
+            CurrentRows::read(&mut journal.tx, tenant, entries.iter().flatten().collect());
+        let current = Box::pin(current).await?;
 
         let mut rewrites = Vec::new();
         for (position, entry) in positions.iter().zip(entries) {
-            rewrites.push(self.rewrite_entry(tenant, *position, entry, &existing, &current));
+            rewrites.push(self.rewrite_entry(tenant, *position, entry, &current));
         }
         let outcomes = try_join_all(rewrites).await?;
         for (position, is_clean) in positions.iter().zip(outcomes) {
@@ -237,19 +224,10 @@ impl MessageStore {
         tenant: TenantName<&str>,
         position: u64,
         entry: Option<MessageJournalEntry>,
-        existing: &BTreeSet<u64>,
-        current: &BTreeMap<(u64, u32), ConversationMessage>,
+        current: &CurrentRows,
     ) -> Result<bool, Error> {
         let Some(mut entry) = entry else { return Ok(true) };
-        let count = entry.conversations.len();
-        entry.conversations.retain(|stored| existing.contains(&id_of(stored)));
-        entry.messages.retain(|stored| existing.contains(&stored.conversation));
-        let mut is_changed = entry.conversations.len() < count;
-        for stored in &mut entry.messages {
-            let key = (stored.conversation, stored.message.as_ref().map_or(0, |it| it.number));
-            is_changed |= current.get(&key).is_some_and(|it| removal::follow(stored, it));
-        }
-        if is_changed {
+        if current.redact(&mut entry) {
             self.objects.write(tenant, entry_name(position), entry.encode_to_vec()).await?;
         }
         self.objects.delete_old_versions(tenant, entry_name(position)).await

@@ -140,15 +140,11 @@ impl MessageStore {
     pub(super) async fn report_delivery(
         &self,
         tenant: TenantName<&str>,
-        mut change: DeliveryChange,
+        change: DeliveryChange,
     ) -> Result<(), Error> {
         self.ensure_current(tenant, 0, Freshness::Current).await?;
         let conversation = self.stored_conversation(tenant, change.conversation).await?;
         let stored = self.message(tenant, change.conversation, change.number).await?;
-        // The error can quote the text.
-        if stored.as_ref().and_then(|it| it.message.as_ref()).is_some_and(|it| it.removed) {
-            change.error.clear();
-        }
         let is_reply = |it: ConversationMessage| it.kind() == ConversationMessageKind::Reply;
         if conversation.is_none_or(|it| it.inbox_type() != InboxType::Api)
             || !stored.and_then(|it| it.message).is_some_and(is_reply)

@@ -1,5 +1,5 @@
-//! Finds the e-mails that a person has written in other people's conversations, so that an erasure can
-//! remove them. Such a person was copied, got a forward, or was the customer before a correction.
+//! Finds the e-mails that a person has written or got in other people's conversations, so that an erasure can
+//! remove the first and the address in the second. Such a person was copied, got a forward, or was the customer before a correction.
 
 use api_types::{
     TenantName,
@@ -11,8 +11,9 @@ use api_types::{
 
 use super::{
     MessageStore,
+    removal::ERASED_RECIPIENT,
     rows::{ConversationRow, MESSAGE_RANGE, MessageRow, public_message, range_params},
-    validation::{email_key, is_inbound},
+    validation::{email_key, is_inbound, is_outbound},
 };
 use crate::{
     Error, Transaction,
@@ -20,7 +21,7 @@ use crate::{
     webhook_outbox,
 };
 
-/// Lists the other writers of an entry whose messages have been stored.
+/// Lists the other writers and recipients of an entry whose messages have been stored.
 pub(super) async fn apply(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
@@ -29,11 +30,11 @@ pub(super) async fn apply(
     let mut rows = Vec::new();
     for stored in &entry.messages {
         let Some(message) = &stored.message else { continue };
-        let mut writers = Vec::from_iter(writer(message));
+        let mut writers = people(message);
         if message.event() == ConversationNoteEvent::CustomerChanged {
             let params = range_params(tenant, stored.conversation, 1, message.number);
             let earlier: Vec<MessageRow> = tx.fetch_all(MESSAGE_RANGE, &params).await?;
-            writers.extend(earlier.into_iter().filter_map(|row| writer(&public_message(row))));
+            writers.extend(earlier.into_iter().flat_map(|row| people(&public_message(row))));
         }
 
         let is_customer = |email: &String| {
@@ -57,7 +58,7 @@ pub(super) async fn apply(
 }
 
 impl MessageStore {
-    /// Returns the removals of what these addresses have written in other people's conversations.
+    /// Returns the removals of what these addresses have written and got in other people's conversations.
     pub(super) async fn removals_of_writers(
         &self,
         tenant: TenantName<&str>,
@@ -79,7 +80,8 @@ impl MessageStore {
     }
 }
 
-/// Returns the removals of one writer's e-mails, and of the later bounces, which return replies that quote them.
+/// Returns the removals of one person's e-mails, of their address in replies, and of the later bounces, which
+/// return those replies.
 async fn removals_in(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
@@ -100,29 +102,45 @@ async fn removals_in(
         let is_automatic = message.kind() == ConversationMessageKind::Automatic;
         is_automatic && !message.removed && writer(message) != customer
     };
-    let messages = rows.into_iter().map(public_message).skip_while(|it| !is_own(it));
-    let removed = messages.filter(|it| is_own(it) || may_be_bounce(it));
-    Ok(removed
-        .map(|it| MessageRemoval { conversation, number: it.number, attachment: None })
-        .collect())
+    let is_involved = |message: &ConversationMessage| people(message).iter().any(|it| it == email);
+
+    let mut removals = Vec::new();
+    for message in rows.into_iter().map(public_message).skip_while(|it| !is_involved(it)) {
+        let removal = MessageRemoval { conversation, number: message.number, ..Default::default() };
+        if is_own(&message) || may_be_bounce(&message) {
+            removals.push(removal);
+        }
+        let own = (0..).zip(recipients(&message)).filter(|(_, it)| email_key(it) == email);
+        removals.extend(own.map(|(index, _)| MessageRemoval { recipient: Some(index), ..removal }));
+    }
+    Ok(removals)
 }
 
 /// Returns the note that removes a message for an erasure.
 pub(super) fn removal_note(
-    &MessageRemoval { conversation, number, .. }: &MessageRemoval,
+    &MessageRemoval { conversation, number, recipient, .. }: &MessageRemoval,
 ) -> NewMessage {
+    let (id, part) = match recipient {
+        Some(index) => (format!("erased-{number}-{index}"), "a recipient of "),
+        None => (format!("erased-{number}"), ""),
+    };
     let note = ConversationMessage {
-        id: format!("erased-{number}"),
+        id,
         kind: ConversationMessageKind::Note.into(),
         event: ConversationNoteEvent::ContentRemoved.into(),
         refers_to: number,
-        text: format!("Removed message {number}, because it had a person's erased data."),
+        text: format!("Removed {part}message {number}, because it had a person's erased data."),
         ..ConversationMessage::default()
     };
-    NewMessage { conversation, message: Some(note), ..NewMessage::default() }
+    NewMessage {
+        conversation,
+        message: Some(note),
+        removed_recipient: recipient,
+        ..NewMessage::default()
+    }
 }
 
-/// Forgets the other writers whose e-mails have all been removed, also in the webhook log.
+/// Forgets the other writers whose e-mails and addresses have all been removed, also in the webhook log.
 pub(super) async fn forget_removed(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
@@ -132,13 +150,25 @@ pub(super) async fn forget_removed(
     let sql = "SELECT email FROM conversation_writers WHERE conversation_id = $1";
     let listed: Vec<String> = tx.fetch_all(sql, &[call_id(conversation).into()]).await?;
     for email in listed {
-        if remaining.iter().all(|message| writer(message).as_ref() != Some(&email)) {
+        if remaining.iter().all(|message| !people(message).contains(&email)) {
             webhook_outbox::erase_customer(tx, tenant, &call_id(conversation), &email).await?;
             let sql = "DELETE FROM conversation_writers WHERE conversation_id = $1 AND email = $2";
             tx.execute(sql, &[call_id(conversation).into(), email.into()]).await?;
         }
     }
     Ok(())
+}
+
+/// Returns the recipients of an outbound e-mail, in the order in which a removal counts them.
+pub(super) fn recipients(message: &ConversationMessage) -> impl Iterator<Item = &String> {
+    let email = message.email.iter().filter(|_| is_outbound(message.kind()));
+    email.flat_map(|email| email.to.iter().chain(&email.cc))
+}
+
+/// Returns who has written an inbound e-mail, or got an outbound one.
+fn people(message: &ConversationMessage) -> Vec<String> {
+    let recipients = recipients(message).filter(|it| *it != ERASED_RECIPIENT);
+    recipients.map(|it| email_key(it)).chain(writer(message)).collect()
 }
 
 /// Returns who has written an inbound e-mail. A contact form names that person in `Reply-To`.

@@ -1,4 +1,4 @@
-//! Removes the content of one message, or one attachment (ADR 0176).
+//! Removes the content of one message, one attachment, or the address of one recipient (ADR 0176).
 //!
 //! The removal is a journal entry, so a rewind cannot undo it. `cleanup` rewrites the message's own
 //! entry, as it does after an erasure.
@@ -26,13 +26,15 @@ use crate::{
 };
 
 pub(super) const REMOVED_UNSENT: &str = "it was removed before it was sent";
+/// Takes the place of a recipient's address, so that the other recipients keep their indexes.
+pub(super) const ERASED_RECIPIENT: &str = "(erased)";
 const MESSAGE: &str = "tenant || '' = $1 AND conversation_id = $2 AND number = $3";
 
 /// Applies a removal. The transaction must hold the tenant's lock.
 pub(super) async fn apply(
     tx: &mut Transaction,
     tenant: TenantName<&str>,
-    &MessageRemoval { conversation: id, number, attachment }: &MessageRemoval,
+    &MessageRemoval { conversation: id, number, attachment, recipient }: &MessageRemoval,
 ) -> Result<(), Error> {
     let params = range_params(tenant, id, number, number);
     let row: Option<MessageRow> = tx.fetch_optional(MESSAGE_RANGE, &params).await?;
@@ -43,43 +45,69 @@ pub(super) async fn apply(
     let header = JournalConversation::from(header).conversation.unwrap_or_default();
 
     let mut stored = JournalMessage::from(row);
-    if attachment.is_none() {
+    let is_whole = attachment.is_none() && recipient.is_none();
+    if is_whole {
         let text = stored.message.as_ref().map_or("", |message| &message.text);
         sms::conversations::erase_texts(tx, tenant, &header, &[text]).await?;
     }
-    let objects = remove(&mut stored, attachment);
-    cleanup::queue_attachments(tx, tenant, &objects, 0).await?;
+    match recipient {
+        Some(index) => erase_recipient(&mut stored, index as usize),
+        None => cleanup::queue_attachments(tx, tenant, &remove(&mut stored, attachment), 0).await?,
+    }
     store(tx, &params[..3], stored).await?;
 
-    let sql = format!(
-        "UPDATE message_journal_entries SET redact_at = $4 WHERE tenant = $1
-            AND position IN (SELECT position FROM stored_conversation_messages WHERE {MESSAGE})"
-    );
-    tx.execute(&sql, &[&params[..3], &[Value::Time(0)]].concat()).await?;
+    // Any entry of the conversation can name the person as its customer, or in a delivery error.
+    let (first, last) = if recipient.is_some() { (1, u32::MAX) } else { (number, number) };
+    for column in ["position", "delivery_position"] {
+        let sql = format!(
+            "UPDATE message_journal_entries SET redact_at = $5 WHERE tenant = $1 AND position IN
+                (SELECT {column} FROM stored_conversation_messages
+                WHERE tenant || '' = $1 AND conversation_id = $2 AND number BETWEEN $3 AND $4)"
+        );
+        let params = [range_params(tenant, id, first, last), vec![Value::Time(0)]];
+        tx.execute(&sql, &params.concat()).await?;
+    }
     reindex(tx, tenant, &header).await?;
     erased_calls::request_vacuum(tx, tenant).await?;
     if attachment.is_none() {
-        // A provider's error can quote the text.
+        // A provider's error can quote the text or the address.
         let sql = format!(
             "UPDATE stored_conversation_messages SET delivery_error = NULL
             WHERE {MESSAGE} AND delivery_error <> '{REMOVED_UNSENT}'"
         );
         tx.execute(&sql, &params[..3]).await?;
+    }
+    if is_whole {
         webhook_outbox::erase_message(tx, tenant, &call_id(id), number).await?;
     }
     Ok(())
 }
 
-/// Takes from a journalled message what has been removed from its row. Returns true if that changed it.
-pub(super) fn follow(journalled: &mut JournalMessage, current: &ConversationMessage) -> bool {
-    let before = journalled.encoded_len();
+/// Returns true if a delivery error of this reply could bring back what has been removed from it.
+pub(super) fn hides_delivery_error(reply: &ConversationMessage, error: &str) -> bool {
+    let has_erased_recipient = other_writers::recipients(reply).any(|it| it == ERASED_RECIPIENT);
+    (reply.removed || has_erased_recipient) && !["", REMOVED_UNSENT].contains(&error)
+}
+
+/// Takes from a journalled message what has been removed from its row.
+pub(super) fn follow(journalled: &mut JournalMessage, current: &ConversationMessage) {
     if current.removed {
         remove(journalled, None);
     }
     for (index, _) in (0..).zip(&current.attachments).filter(|(_, file)| file.removed) {
         remove(journalled, Some(index));
     }
-    journalled.encoded_len() != before
+    let recipients = other_writers::recipients(current).enumerate();
+    for (index, _) in recipients.filter(|(_, address)| *address == ERASED_RECIPIENT) {
+        erase_recipient(journalled, index);
+    }
+}
+
+fn erase_recipient(stored: &mut JournalMessage, index: usize) {
+    let email = stored.message.iter_mut().filter_map(|message| message.email.as_mut());
+    if let Some(address) = email.flat_map(|it| it.to.iter_mut().chain(&mut it.cc)).nth(index) {
+        ERASED_RECIPIENT.clone_into(address);
+    }
 }
 
 /// Removes one attachment, or else everything but its time, its agent and its recipients. Returns the objects to delete.

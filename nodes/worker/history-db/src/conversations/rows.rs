@@ -55,7 +55,7 @@ sql_row! {
 
     pub(super) struct MessageRow: Encode {
         pub(super) conversation: u64 as Hex = "conversation_id",
-        number: u32,
+        pub(super) number: u32,
         kind: String,
         author: String as OrDefault,
         sent_ms: u64 as Time = "sent_at",

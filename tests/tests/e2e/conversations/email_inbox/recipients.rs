@@ -186,7 +186,13 @@ fn mail_reaches_only_those_for_whom_it_was_written() -> anyhow::Result<()> {
         ensure!(bounce_in(&shown).is_some_and(|it| it["removed"] == true), "{shown}");
         let shown = shown.to_string();
         ensure!(!shown.contains(words) && shown.contains("For Kim"), "{shown}");
+        ensure!(!shown.contains(address), "{shown}");
     }
+
+    // This address has only bounced.
+    ensure!(api.conversation(&id)?.to_string().contains("nobody@"));
+    fixture.cluster.query(&["forget", "--email", "nobody@example.net", "--yes"])?;
+    api.wait_until(&id, "the address is gone", |it| !it.to_string().contains("nobody@"))?;
     Ok(())
 }
 

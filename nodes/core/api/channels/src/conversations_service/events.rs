@@ -39,8 +39,8 @@ impl ConversationsService {
     ) -> Result<(), Status> {
         client.require_writable(Some(live), false)?;
         let address = email_address("customer_email", &request.customer_email)?;
-        let text = format!("Changed the customer to {address}.");
-        let note = client.event(Event::CustomerChanged, live.last_message, &text);
+        // The note does not name the customer, because an erasure cannot remove the record of an event.
+        let note = client.event(Event::CustomerChanged, live.last_message, "Changed the customer.");
         let customer = Customer {
             email: address.clone(),
             address,

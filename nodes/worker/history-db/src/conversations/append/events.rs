@@ -14,7 +14,7 @@ use crate::{
     Error,
     conversations::{
         journal::JournalTransaction,
-        removal::REMOVED_UNSENT,
+        removal::{REMOVED_UNSENT, hides_delivery_error},
         rows::{MESSAGE_RANGE, MessageRow, public_message, range_params},
     },
 };
@@ -42,6 +42,8 @@ impl Planner<'_> {
         if !self.tx.has_conversation_turns() {
             return Ok(());
         }
+        self.hide_delivery_errors().await?;
+
         let has_failed =
             |it: &&DeliveryChange| matches!(it.state(), State::Failed | State::Unknown);
         let failed: Vec<_> = self.entry.deliveries.iter().filter(has_failed).cloned().collect();
@@ -72,6 +74,18 @@ impl Planner<'_> {
         Ok(())
     }
 
+    async fn hide_delivery_errors(&mut self) -> Result<(), Error> {
+        let mut changes = std::mem::take(&mut self.entry.deliveries);
+        for change in changes.iter_mut().filter(|it| !it.error.is_empty()) {
+            let reply = self.stored_message(change.conversation, change.number).await?;
+            if reply.is_some_and(|reply| hides_delivery_error(&reply, &change.error)) {
+                change.error.clear();
+            }
+        }
+        self.entry.deliveries = changes;
+        Ok(())
+    }
+
     /// Plans what a note's event changes. Returns why the note is refused, if it is.
     pub(super) async fn plan_event(
         &mut self,
@@ -80,7 +94,13 @@ impl Planner<'_> {
         note: &ConversationMessage,
     ) -> Result<Option<&'static str>, Error> {
         if note.event() == Event::ContentRemoved {
-            return self.plan_removal(id, note.refers_to, new.removed_attachment).await;
+            let removal = MessageRemoval {
+                conversation: id,
+                number: note.refers_to,
+                attachment: new.removed_attachment,
+                recipient: new.removed_recipient,
+            };
+            return self.plan_removal(removal).await;
         }
         let Some(found) = self.conversations.get_mut(&id) else { return Ok(None) };
         match note.event() {
@@ -101,10 +121,9 @@ impl Planner<'_> {
 
     async fn plan_removal(
         &mut self,
-        conversation: u64,
-        number: u32,
-        attachment: Option<u32>,
+        removal: MessageRemoval,
     ) -> Result<Option<&'static str>, Error> {
+        let MessageRemoval { conversation, number, attachment, .. } = removal;
         let Some(message) = self.stored_message(conversation, number).await? else {
             return Ok(Some("the conversation has no such message"));
         };
@@ -125,7 +144,7 @@ impl Planner<'_> {
             }),
             _ => {}
         }
-        self.entry.removals.push(MessageRemoval { conversation, number, attachment });
+        self.entry.removals.push(removal);
         Ok(None)
     }
 

@@ -116,3 +116,48 @@ async fn late_bounce_fails_its_reply_without_bringing_back_a_removed_message() {
         assert!(updates.iter().any(|it| it.kind() == ConversationUpdateKind::ReplyFailed));
     }
 }
+
+#[tokio::test]
+async fn erased_recipient_leaves_replies_errors_and_the_journal() {
+    const KIM: &str = "kim@example.org";
+    for test in TestDatabase::both() {
+        let worker = Worker::of(&test.open(), "a");
+        let id = worker.send(mail(KIM, "1@k", "Order", &[])).await.conversation;
+        let fail = |claimed| DeliveryChange {
+            error: format!("550 <{KIM}> is unknown"),
+            ..outcome(claimed, MessageDeliveryState::Failed)
+        };
+        worker.send(reply(id, "r1", "First")).await;
+        let first = claim(&worker).await.remove(0);
+        worker.store.finish_reply(worker.tenant(), fail(&first)).await.expect("it is stored");
+        worker.send(reply(id, "r2", "Second")).await;
+        let second = claim(&worker).await.remove(0);
+        let correction = with_customer(event(id, Event::CustomerChanged, 0), |it| {
+            it.address = ADA.into();
+            it.email = ADA.into();
+        });
+        worker.send(correction).await;
+        worker.send(reply(id, "r3", "Third")).await;
+        let dump = test.back_up("dump");
+
+        // The second reply is being sent during the erasure, and fails after it.
+        worker
+            .erase(EraseConversations { customer: Some(by_email(KIM)), ..Default::default() })
+            .await;
+        worker.store.finish_reply(worker.tenant(), fail(&second)).await.expect("it is stored");
+        assert!(!worker.store_has(KIM));
+
+        let objects = worker.objects.clone();
+        drop(worker);
+        test.restore_in_use(&dump);
+        let empty = TestDatabase::sqlite();
+        for db in [&test.open(), &empty.open()] {
+            let shown = format!("{:?}", Worker::new(db, &objects, "a").read(id).await);
+            assert!(!shown.contains(KIM), "{shown}");
+            assert!(
+                ["First", "Second", "Third", ADA].iter().all(|it| shown.contains(it)),
+                "{shown}"
+            );
+        }
+    }
+}
