@@ -9,6 +9,7 @@ pub(crate) enum Language {
     German,
     Russian,
     French,
+    Spanish,
     /// A language that has word lists but no rules of its own, with the position of its file.
     Listed(usize),
     Other,
@@ -41,6 +42,7 @@ impl Language {
             "de" => Self::German,
             "ru" => Self::Russian,
             "fr" => Self::French,
+            "es" => Self::Spanish,
             code => Vocabulary::position(code).map_or(Self::Other, Self::Listed),
         }
     }
@@ -52,6 +54,7 @@ impl Language {
             Self::German => Vocabulary::position("de"),
             Self::Russian => Vocabulary::position("ru"),
             Self::French => Vocabulary::position("fr"),
+            Self::Spanish => Vocabulary::position("es"),
             Self::Listed(position) => Some(position),
             Self::Other => None,
         })

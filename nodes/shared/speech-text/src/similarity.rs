@@ -55,7 +55,11 @@ impl Term {
         let compound = match language {
             Language::German => self.compare_compound(heard),
             Language::English => self.begins_compound(heard).then_some(Similarity::Weak),
-            Language::Russian | Language::French | Language::Listed(_) | Language::Other => None,
+            Language::Russian
+            | Language::French
+            | Language::Spanish
+            | Language::Listed(_)
+            | Language::Other => None,
         };
         compound.max(self.compare_spelling(heard))
     }
@@ -102,7 +106,7 @@ fn is_derived(first: &str, second: &str, language: Language) -> bool {
         Language::English => short.len() >= 3 && matches!(suffix, "ment" | "eri"),
         Language::German => short.len() >= 4 && suffix == "ung",
         Language::Russian => short.chars().count() >= 4 && suffix.chars().count() == 1,
-        Language::French | Language::Listed(_) | Language::Other => false,
+        Language::French | Language::Spanish | Language::Listed(_) | Language::Other => false,
     }
 }
 
@@ -155,7 +159,7 @@ fn phonetic_key(word: &str, language: Language) -> String {
             ("ж", "ш"),
             ("з", "с"),
         ],
-        Language::French | Language::Listed(_) | Language::Other => &[],
+        Language::French | Language::Spanish | Language::Listed(_) | Language::Other => &[],
     };
     let key = rules.iter().fold(word.to_owned(), |key, (from, to)| key.replace(from, to));
     let mut chars: Vec<char> = key.chars().collect();

@@ -1,7 +1,7 @@
 //! Reads the value of a slot from a caller's answer: a date, a time, an amount or free text.
 //!
-//! One grammar serves English, German, Russian and French. The `lexer` looks words up in the
-//! language's `vocabulary`, and returns tokens that are the same in every language. The modules
+//! One grammar serves English, German, Russian, French and Spanish. The `lexer` looks words up in
+//! the language's `vocabulary`, and returns tokens that are the same in every language. The modules
 //! `date`, `time` and `amount` each recognise their phrases in the tokens, and `mentions` picks
 //! the value that the caller meant if there are several, as in "not Monday, Tuesday". In other
 //! languages, only values in digits are understood.

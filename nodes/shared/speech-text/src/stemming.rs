@@ -13,7 +13,9 @@ pub(crate) fn stem(word: &str, language: Language) -> String {
         Language::English => snowball(Algorithm::English, english_base_form(word)),
         Language::German => german_stem(word),
         Language::Russian => russian_stem(word),
-        Language::French | Language::Listed(_) | Language::Other => String::new(),
+        Language::French | Language::Spanish | Language::Listed(_) | Language::Other => {
+            String::new()
+        }
     };
     if stem.is_empty() { word.to_owned() } else { stem }
 }

@@ -115,6 +115,16 @@ fn with_cents(tokens: &[Token], language: Language) -> Parsed<'_, Readings> {
         {
             (amount.saturating_add(cents.value * CENT), tail)
         }
+        // "Veinte con cinco" is 20.05 as a price, and 20.5 as a decimal number.
+        ([With, Number(cents), tail @ ..], _)
+            if cents.width <= 2 && !tail.starts_with(&[Other]) =>
+        {
+            let sum = |cents: i64| amount.saturating_add(cents * CENT);
+            let is_ambiguous =
+                cents.width == 1 && rest[0] != Currency && !tail.starts_with(&[Cents]);
+            let decimal = is_ambiguous.then(|| sum(cents.value * 10));
+            return Some(([Some(sum(cents.value)), decimal], skip(tail, Cents)));
+        }
         ([And, Number(cents), tail @ ..], _)
             if cents.width <= 2 && rest[0] == Currency && !tail.starts_with(&[Other]) =>
         {

@@ -128,7 +128,7 @@ fn without_subjects(mut words: &[Word], phrases: &FreeTextWords) -> Vec<Word> {
     let mut kept = Vec::new();
     while let [word, rest @ ..] = words {
         kept.push(word.clone());
-        let conjunction = phrase_length(rest, "and, und, и, а, et");
+        let conjunction = phrase_length(rest, "and, und, и, а, et, y");
         let clause = &rest[conjunction.unwrap_or(0)..];
         let subject =
             subject_length(clause, phrases).filter(|_| conjunction.is_some() || ends_clause(rest));

@@ -47,7 +47,7 @@ pub(super) fn tokens(text: &str, vocabulary: &Vocabulary) -> Vec<Token> {
     }
 
     let mut tokens = numbers::combine(&disambiguate(tokens, vocabulary), vocabulary.language);
-    tokens.retain(|token| *token != Token::Filler);
+    tokens.retain(|token| !matches!(token, Token::Filler | Token::The));
     tokens.dedup_by(|next, previous| *next == Token::Pause && *previous == Token::Pause);
     tokens
 }
@@ -180,7 +180,11 @@ fn compound(word: &str, vocabulary: &Vocabulary) -> Option<Vec<Token>> {
             [Token::Scales(scale)] => Some(vec![Token::Quarters(2), Token::Scale(*scale)]),
             _ => None,
         },
-        Language::English | Language::French | Language::Listed(_) | Language::Other => None,
+        Language::English
+        | Language::French
+        | Language::Spanish
+        | Language::Listed(_)
+        | Language::Other => None,
     }
 }
 
@@ -198,10 +202,14 @@ fn disambiguate(mut tokens: Vec<Token>, vocabulary: &Vocabulary) -> Vec<Token> {
     use Token::*;
     for index in 0..tokens.len() {
         let (before, after) = (&tokens[..index], &tokens[index + 1..]);
-        tokens[index] = match (before, tokens[index], after) {
+        let token = match vocabulary.language {
+            Language::Spanish => spanish_meaning(before, tokens[index], after),
+            _ => tokens[index],
+        };
+        tokens[index] = match (before, token, after) {
             // "Fifty a month" and "$50 for two tickets" do not continue the number.
             ([.., Number(_) | Currency], Article, [Unit(_), ..])
-            | ([.., Number(_) | Currency], Filler, [Number(_), ..]) => Neutral,
+            | ([.., Number(_) | Currency], Filler | The, [Number(_), ..]) => Neutral,
             (_, From, [Number(_), To, ..]) => Vague,
             (_, From, _) | ([.., In], At | Neutral, [Number(_) | Article, ..]) => Filler,
 
@@ -209,7 +217,7 @@ fn disambiguate(mut tokens: Vec<Token>, vocabulary: &Vocabulary) -> Vec<Token> {
                 number(1)
             }
             (_, Article, [Pause | Point | Month(_), ..])
-                if vocabulary.language == Language::French =>
+                if matches!(vocabulary.language, Language::French | Language::Spanish) =>
             {
                 number(1)
             }
@@ -234,4 +242,39 @@ fn disambiguate(mut tokens: Vec<Token>, vocabulary: &Vocabulary) -> Vec<Token> {
         };
     }
     tokens
+}
+
+/// Returns the meaning of "a", "del", "para" or a number between its neighbours.
+fn spanish_meaning(before: &[Token], token: Token, after: &[Token]) -> Token {
+    use Token::*;
+    // The longest time is like "las dos y treinta y cinco de la tarde".
+    let clause = before.iter().rev().take(9);
+    let follows_time = clause
+        .take_while(|it| !matches!(it, Pause | Not | Or | Correction | Neutral | Other))
+        .any(|it| *it == At);
+    let next = after.iter().take(4).find(|it| !matches!(it, Filler | To | In | For));
+
+    match (before, token, after) {
+        // "El cinco por la tarde" is a day, and not five in the afternoon.
+        (
+            [.., The | Unit(self::Unit::Days) | Weekday(_)] | [.., The, Number(_), And],
+            Number(day),
+            _,
+        ) if matches!(next, Some(Period(_) | NamedHour(_) | At)) => Ordinal(day.value),
+
+        // "De las dos a las cuatro" is a range, but "el 2 a las cuatro" is a day and a time.
+        (_, To, [At | NamedHour(_), ..]) if !follows_time => Filler,
+        (_, To, [Period(_), ..] | [Filler, Period(_), ..]) => Filler,
+
+        ([.., Quarters(1) | Minutes], For, [At, ..]) => Before,
+        // "Dos para las tres" is more likely a table for two.
+        ([.., Number(minutes)], For, [At, ..]) if minutes.value % 5 == 0 => Before,
+
+        // The numbers in "el 15 del mes", "del dos mil" and "las 5 del 3 de mayo" are separate.
+        ([.., Number(_)], Of, [Unit(_), ..] | [Number(_), Scale(_), ..])
+        | ([.., Number(_)], Of, [Number(_), Filler, Month(_), ..]) => Neutral,
+        ([.., Number(_)], Of, [Number(_), ..]) if !follows_time => Separator('/'),
+        (_, For | Of, _) => Filler,
+        _ => token,
+    }
 }

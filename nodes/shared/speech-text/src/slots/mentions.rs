@@ -135,6 +135,7 @@ fn scan<G: Grammar>(grammar: &G, tokens: &[Token]) -> Vec<Mention<G::Fields>> {
 
         // A limit such as "after three" and a range such as "two to four" name no single value.
         is_unusable |= matches!(preceding, [.., Before | After | Vague | Minus]);
+        is_unusable |= tail.starts_with(&[OrMore]);
         let mut mention = Mention { fields, link, is_bare, is_negated, is_unusable };
         if let Some(last) = mentions.last_mut() {
             let is_range = matches!(skip(preceding, Pause), [To | Separator('-')])

@@ -26,9 +26,16 @@ pub(super) fn combine(tokens: &[Token], language: Language) -> Vec<Token> {
                 (Number(Numeral { width: 2, ..digit }), 1)
             }
             ([.., Number(first)], _) => sum(*first, token, language).map_or((token, 0), |n| (n, 1)),
+            // "Las veinte y cinco" is five past eight.
+            ([.., At, Number(Numeral { value: 20, .. }), And], _)
+                if language == Language::Spanish =>
+            {
+                (token, 0)
+            }
             // "A hundred and five" and "vingt et un" are one number, but "twenty and five" is not.
             ([.., Number(first), And], _)
-                if first.value % 100 == 0 || language == Language::French =>
+                if first.value % 100 == 0
+                    || matches!(language, Language::French | Language::Spanish) =>
             {
                 sum(*first, token, language).map_or((token, 0), |n| (n, 2))
             }

@@ -57,7 +57,7 @@ impl Grammar for TimeGrammar {
         if let Some(rest) = date::skip_date(tokens) {
             return Some((Phrase::Unrelated, rest));
         }
-        if let Some((change, rest)) = change(tokens) {
+        if let Some((change, rest)) = change(tokens, language) {
             let fields = TimeFields { change: Some(change), ..TimeFields::default() };
             return Some((Phrase::Explicit(fields), rest));
         }
@@ -137,7 +137,7 @@ fn times(fields: TimeFields) -> Vec<i64> {
     let Some(clock) = fields.clock else { return Vec::new() };
     let from = |start: i64| (start + (clock.minutes - start).rem_euclid(HALF_DAY)).rem_euclid(DAY);
     let first_hour = fields.period.map(|period| match period {
-        token::Period::Morning => 0,
+        token::Period::Morning | token::Period::Forenoon => 0,
         token::Period::Afternoon => 9,
         token::Period::Pm => 12,
         token::Period::Evening => 13,
@@ -146,6 +146,11 @@ fn times(fields: TimeFields) -> Vec<i64> {
     match first_hour.map(|hour| from(hour * HOUR)) {
         // "15 Uhr morgens" contradicts itself, but engines do write "03:00 PM".
         Some(time) if clock.minutes >= 13 * HOUR && time != clock.minutes => Vec::new(),
+        Some(time @ ..HOUR)
+            if fields.period == Some(token::Period::Forenoon) && !clock.is_24_hour =>
+        {
+            vec![time + HALF_DAY, time]
+        }
         Some(time) => vec![time],
         None if clock.is_24_hour => vec![clock.minutes],
         None => {
@@ -155,12 +160,15 @@ fn times(fields: TimeFields) -> Vec<i64> {
     }
 }
 
-/// Reads "half an hour later", or "half past" without an hour.
-fn change(tokens: &[Token]) -> Parsed<'_, Change> {
+/// Reads "half an hour later", or "half past" or "y media" without an hour.
+fn change(tokens: &[Token], language: Language) -> Parsed<'_, Change> {
     Some(match *tokens {
         [Later(unit), ref rest @ ..] => (Change::Shift(unit), rest),
         [Number(count), Later(unit), ref rest @ ..] => (Change::Shift(count.value * unit), rest),
         [Quarters(count), Later(unit), ref rest @ ..] => (Change::Shift(count * unit / 4), rest),
+        [sign @ (And | Minus), Quarters(count), Pause, ..] if language == Language::Spanish => {
+            (Change::FromHour(count * if sign == And { 15 } else { -15 }), &tokens[2..])
+        }
         _ => match minutes(tokens)? {
             (count @ ..HOUR, [side @ (After | Before | To), rest @ ..])
                 if rest.starts_with(&[Pause]) =>
@@ -174,7 +182,8 @@ fn change(tokens: &[Token]) -> Parsed<'_, Change> {
 
 fn time_of_day(tokens: &[Token], language: Language) -> Parsed<'_, Phrase<TimeFields>> {
     let start = skip(tokens, At);
-    let (clock, rest) = relative_clock(start, language).or_else(|| digital_clock(start))?;
+    let (clock, rest) =
+        relative_clock(start, language).or_else(|| digital_clock(start, language))?;
     let used = &start[..start.len() - rest.len()];
     let (period, rest) = match rest {
         [NamedHour(12), rest @ ..] => (Some(token::Period::Afternoon), rest),
@@ -225,6 +234,7 @@ fn relative_clock(tokens: &[Token], language: Language) -> Parsed<'_, Option<Clo
                 [After, Quarters(2), rest @ ..] => (minutes - 30, rest),
                 [Before, Quarters(2), rest @ ..] => (-minutes - 30, rest),
                 [After, rest @ ..] => (minutes, rest),
+                [Before, At, rest @ ..] if language == Language::Spanish => (-minutes, rest),
                 [Before, rest @ ..] => (-minutes, rest),
                 [To, rest @ ..] if language == Language::English => (-minutes, rest),
                 [Ordinal(hour), rest @ ..] if language == Language::Russian && *hour <= 12 => {
@@ -240,7 +250,7 @@ fn relative_clock(tokens: &[Token], language: Language) -> Parsed<'_, Option<Clo
 }
 
 /// Reads a time whose hour comes first, such as "2:30", "fourteen hundred" or "midi et quart".
-fn digital_clock(tokens: &[Token]) -> Parsed<'_, Option<Clock>> {
+fn digital_clock(tokens: &[Token], language: Language) -> Parsed<'_, Option<Clock>> {
     if let [Number(digits), rest @ ..] = tokens
         && (3..=4).contains(&digits.width)
     {
@@ -277,6 +287,9 @@ fn digital_clock(tokens: &[Token]) -> Parsed<'_, Option<Clock>> {
                 [And, tail @ ..] if matches!(tail, [Quarters(_), ..] | [_, Minutes, ..]) => {
                     minutes(tail)
                 }
+                // "Las tres y diez" needs no word for minutes, but "con dos niños" counts children.
+                [And | With, Number(_), Other, ..] => None,
+                [And | With, tail @ ..] if language == Language::Spanish => minutes(tail),
                 _ if has_unit && date::skip_date(rest).is_none() => minutes(rest),
                 _ => None,
             };

@@ -25,6 +25,10 @@ pub(super) enum Token {
     Separator(char),
     Minus,
     And,
+    /// The Spanish "con", which precedes the cents in "doce con cincuenta".
+    With,
+    /// A phrase such as the Spanish "y pico", which makes the value before it vague.
+    OrMore,
 
     /// A number of days from today. "Tomorrow" is 1.
     Day(i64),
@@ -44,6 +48,10 @@ pub(super) enum Token {
     Ago,
     /// The end of a month.
     End,
+    /// The Spanish "del", which is a separator in "el tres del cuatro". The lexer replaces it.
+    Of,
+    /// The Spanish "el", which precedes a day but never an hour. The lexer drops it.
+    The,
 
     /// "Noon" is 12, and "midnight" is 0.
     NamedHour(i64),
@@ -56,6 +64,8 @@ pub(super) enum Token {
     /// "From", which starts a range in "from ten to five". The lexer replaces it.
     From,
     To,
+    /// The Spanish "para", which means "before" in "diez para las tres". The lexer replaces it.
+    For,
     Before,
     After,
 
@@ -107,6 +117,8 @@ pub(super) enum Unit {
 pub(super) enum Period {
     /// "A.m." or "in the morning".
     Morning,
+    /// The Spanish "de la mañana", with which twelve o'clock is more often noon than midnight.
+    Forenoon,
     Pm,
     Afternoon,
     Evening,

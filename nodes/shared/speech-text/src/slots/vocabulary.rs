@@ -4,6 +4,7 @@ mod english;
 mod french;
 mod german;
 mod russian;
+mod spanish;
 
 use std::{collections::HashMap, sync::OnceLock};
 
@@ -87,6 +88,7 @@ impl Vocabulary {
             Language::German => &german::VOCABULARY,
             Language::Russian => &russian::VOCABULARY,
             Language::French => &french::VOCABULARY,
+            Language::Spanish => &spanish::VOCABULARY,
             Language::Listed(_) | Language::Other => &DIGITS_ONLY,
         }
     }

@@ -8,7 +8,7 @@ use speech_text::slots::{Date, SlotContext, SlotType, SlotValue, parse};
 
 const TUNING: &str = include_str!("../slots/tuning.txt");
 const TYPES: [SlotType; 4] = [SlotType::Date, SlotType::Time, SlotType::Amount, SlotType::Text];
-const LANGUAGES: [&str; 4] = ["en", "de", "ru", "fr"];
+const LANGUAGES: [&str; 5] = ["en", "de", "ru", "fr", "es"];
 const TODAY: Date = date(2027, 3, 3);
 
 fn slot_type(name: &str) -> SlotType {
@@ -29,10 +29,10 @@ fn summary(slot_type: SlotType, text: &str, context: &SlotContext<'_>) -> String
     }
 }
 
-/// Returns the heading, the expected summary and the text of each answer in the tuning set.
-fn tuning_set() -> Vec<(Vec<&'static str>, &'static str, &'static str)> {
+/// Returns the heading, the expected summary and the text of each answer in a set.
+fn labelled_answers(set: &'static str) -> Vec<(Vec<&'static str>, &'static str, &'static str)> {
     let (mut heading, mut answers) = (Vec::new(), Vec::new());
-    for line in TUNING.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+    for line in set.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         if let Some(fields) = line.strip_prefix('[') {
             heading = fields.trim_end_matches(']').split(' ').collect();
         } else {
@@ -45,8 +45,13 @@ fn tuning_set() -> Vec<(Vec<&'static str>, &'static str, &'static str)> {
 
 #[test]
 fn tuning_answers_have_their_values() {
+    check_labelled_answers(TUNING);
+}
+
+#[track_caller]
+fn check_labelled_answers(set: &'static str) {
     let mut failures = Vec::new();
-    for (heading, expected, text) in tuning_set() {
+    for (heading, expected, text) in labelled_answers(set) {
         let today = heading[2].parse().expect("the heading has a date");
         let prefers_past = heading.get(3) == Some(&"past");
         let context = SlotContext { prefers_past, ..context(heading[0], today) };
@@ -107,6 +112,25 @@ fn a_correction_keeps_the_rest_of_the_offered_value() {
 }
 
 #[test]
+fn a_spanish_correction_keeps_the_rest_of_the_offered_value() {
+    for (slot_type, offered, text, expected) in [
+        (SlotType::Date, "2027-05-13", "El treinta.", "2027-05-30"),
+        (SlotType::Date, "2027-05-13", "No, de junio.", "2027-06-13"),
+        (SlotType::Time, "15:00", "No, de la mañana.", "03:00"),
+        (SlotType::Time, "08:30", "No, de la noche.", "20:30"),
+        (SlotType::Time, "15:00", "No, y media.", "15:30"),
+        (SlotType::Time, "15:00", "No, menos cuarto.", "14:45"),
+        (SlotType::Time, "11:30", "No, una hora más tarde.", "12:30"),
+        (SlotType::Time, "15:00", "Media hora antes, por favor.", "14:30"),
+        (SlotType::Time, "15:00", "No, mañana.", "-"),
+        (SlotType::Time, "15:00", "No, en una hora y media.", "-"),
+    ] {
+        let context = SlotContext { offered, ..context("es", TODAY) };
+        assert_eq!(summary(slot_type, text, &context), expected, "{text} after {offered}");
+    }
+}
+
+#[test]
 fn every_date_is_read_from_its_spoken_forms() {
     let mut random = fastrand::Rng::with_seed(67);
     for day in date(2028, 1, 1).series(1.day()).take(366) {
@@ -145,7 +169,7 @@ fn amounts_are_read_from_their_spoken_forms() {
     for whole in (1..200).chain((0..500).map(|_| random.usize(200..1_000_000))) {
         let cents = whole * 7 % 99 + 1;
         for (language, currency) in
-            LANGUAGES.into_iter().zip(["dollars", "Euro", "рублей", "euros"])
+            LANGUAGES.into_iter().zip(["dollars", "Euro", "рублей", "euros", "pesos con"])
         {
             let read = |text: &str| summary(SlotType::Amount, text, &context(language, TODAY));
             let text = spelling::cardinal(language, whole);
@@ -174,7 +198,7 @@ fn a_weekday_is_within_a_week_on_the_requested_side_of_today() {
 #[test]
 fn random_words_give_a_valid_value_or_none() {
     let mut random = fastrand::Rng::with_seed(67);
-    let answers = tuning_set();
+    let answers = labelled_answers(TUNING);
     let odd =
         ["0", "00", "99999999999999999999", "-", ".", ":", "$", "٣", "½", "\u{0}", "e\u{301}"];
     for language in LANGUAGES {

@@ -205,10 +205,11 @@ impl DateFields {
             (None, Some(-1)) if in_this_week < 0 => vec![behind, behind - 7],
             (None, Some(count @ ..0)) => vec![behind + (count + 1) * 7],
             (None, Some(1)) if in_this_week <= 0 => vec![ahead],
-            // On a Monday, "next Friday" is this week's or next week's. German and French speakers
-            // more often mean the nearer one, unless they could have said "tomorrow".
+            // On a Monday, "next Friday" is this week's or next week's. German, French and Spanish
+            // speakers more often mean the nearer one, unless they could have said "tomorrow".
             (None, Some(1))
-                if matches!(language, Language::German | Language::French) && ahead > 1 =>
+                if matches!(language, Language::German | Language::French | Language::Spanish)
+                    && ahead > 1 =>
             {
                 vec![ahead, ahead + 7]
             }
@@ -228,10 +229,10 @@ impl DateFields {
         today: Date,
         language: Language,
     ) -> Vec<Date> {
-        // "Acht Tage" and "quinze jours" also mean one week and two weeks.
+        // "Acht Tage", "quinze jours" and "quince días" also mean one week and two weeks.
         let idiom = match (language, shift.days) {
-            (Language::German | Language::French, 8) => Some(7),
-            (Language::French, 15) => Some(14),
+            (Language::German | Language::French | Language::Spanish, 8) => Some(7),
+            (Language::French | Language::Spanish, 15) => Some(14),
             _ => None,
         };
         let from = |origin: Date, days: i64| add(origin, shift.months, days);

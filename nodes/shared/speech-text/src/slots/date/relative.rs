@@ -43,7 +43,7 @@ impl DateGrammar<'_> {
             }
             [Unit(unit), Relative(count), ref rest @ ..]
                 if !matches!(rest, [Unit(_) | Weekday(_), ..])
-                    || self.language == Language::French =>
+                    || matches!(self.language, Language::French | Language::Spanish) =>
             {
                 (self.calendar_unit(unit, count)?, rest)
             }
@@ -71,7 +71,9 @@ impl DateGrammar<'_> {
             [Relative(days @ ..=0), Period(_), ref rest @ ..] => {
                 (DateFields { days_from_today: Some(days), ..none }, rest)
             }
-            [Relative(relative @ -1), ref rest @ ..] if matches!(rest, [Month(_), ..]) => {
+            [Relative(relative @ -1), ref rest @ ..]
+                if matches!(rest, [Month(_), ..]) || named_month(rest).is_some() =>
+            {
                 (DateFields { relative: Some(relative), ..none }, rest)
             }
             _ => return None,

@@ -1,9 +1,14 @@
-//! Runs 200 model-labelled answers through `interpret`. They were not used to write the
-//! parsers, and docs/speech-slots.md publishes the result of their first run.
+//! Runs the model-labelled answers on which the parsers were not tuned.
+//! docs/speech-slots.md publishes the result of their first run.
 
 use core_types::v1::{GrammarIntent, SlotType, SpeechGrammar};
 
 const ANSWERS: &str = include_str!("../../slots/held-out.tsv");
+
+#[test]
+fn spanish_held_out_answers_have_their_values() {
+    super::check_labelled_answers(include_str!("../../slots/held-out-es.txt"));
+}
 
 #[test]
 fn held_out_answers_have_their_values() {

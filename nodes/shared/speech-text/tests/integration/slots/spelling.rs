@@ -27,6 +27,12 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
              тринадцать четырнадцать пятнадцать шестнадцать семнадцать восемнадцать девятнадцать",
             "- - двадцать тридцать сорок пятьдесят шестьдесят семьдесят восемьдесят девяносто",
         ),
+        "es" => (
+            "cero uno dos tres cuatro cinco seis siete ocho nueve diez once doce trece catorce \
+             quince dieciséis diecisiete dieciocho diecinueve veinte veintiuno veintidós \
+             veintitrés veinticuatro veinticinco veintiséis veintisiete veintiocho veintinueve",
+            "- - - treinta cuarenta cincuenta sesenta setenta ochenta noventa",
+        ),
         _ => (
             "zéro un deux trois quatre cinq six sept huit neuf dix onze douze treize quatorze \
              quinze seize dix-sept dix-huit dix-neuf",
@@ -36,7 +42,7 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
     let part = |part: usize| if part == 0 { String::new() } else { cardinal(language, part) };
     let prefix = |count: usize| match (language, count) {
         ("de", _) => part(count).replace("eins", "ein"),
-        ("fr", 1) => String::new(),
+        ("fr" | "es", 1) => String::new(),
         _ => part(count),
     };
     let scale = |words: &str| {
@@ -44,7 +50,14 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
     };
     let space = if language == "de" { "" } else { " " };
     match (language, number) {
-        (_, ..20) => word(small, number),
+        (_, ..20) | ("es", ..30) => word(small, number),
+        ("es", ..100) => join(" y ", &[word(tens, number / 10), part(number % 10)]),
+        ("es", 100) => "cien".to_owned(),
+        ("es", ..1_000) => {
+            let hundreds = "- ciento doscientos trescientos cuatrocientos quinientos seiscientos \
+                setecientos ochocientos novecientos";
+            join(" ", &[word(hundreds, number / 100), part(number % 100)])
+        }
         ("de", ..100) => join("und", &[prefix(number % 10), word(tens, number / 10)]),
         ("fr", 21 | 31 | 41 | 51 | 61) => format!("{} et un", word(tens, number / 10)),
         ("fr", 71) => "soixante et onze".to_owned(),
@@ -60,7 +73,7 @@ pub(super) fn cardinal(language: &str, number: usize) -> String {
             &[prefix(number / 100), scale("hundred hundert - cent"), part(number % 100)],
         ),
         _ => {
-            let thousand = scale("thousand tausend тысяч mille");
+            let thousand = scale("thousand tausend тысяч mille mil");
             join(space, &[prefix(number / 1_000), thousand, part(number % 1_000)])
         }
     }
@@ -73,6 +86,7 @@ fn ordinal(language: &str, number: usize) -> String {
         }
         "de" => "- ersten zweiten dritten vierten fünften sechsten siebten achten",
         "ru" => "- первого второго третьего четвёртого пятого шестого седьмого восьмого",
+        "es" => "- primero",
         _ => "- premier",
     };
     let regular = cardinal(language, number);
@@ -107,6 +121,9 @@ pub(super) fn dates(language: &str, month: usize, day: usize) -> [String; 2] {
             "Januar Februar März April Mai Juni Juli August September Oktober November Dezember"
         }
         "ru" => "января февраля марта апреля мая июня июля августа сентября октября ноября декабря",
+        "es" => {
+            "enero febrero marzo abril mayo junio julio agosto septiembre octubre noviembre diciembre"
+        }
         _ => "janvier février mars avril mai juin juillet août septembre octobre novembre décembre",
     };
     let (month, ordinal) = (word(months, month - 1), ordinal(language, day));
@@ -114,6 +131,7 @@ pub(super) fn dates(language: &str, month: usize, day: usize) -> [String; 2] {
         "en" => [format!("the {ordinal} of {month}"), format!("{month} {day}")],
         "de" => [format!("am {ordinal} {month}"), format!("{day}. {month}")],
         "ru" => [format!("{ordinal} {month}"), format!("{day} {month}")],
+        "es" => [format!("el {ordinal} de {month}"), format!("{day} de {month}")],
         _ => [format!("le {ordinal} {month}"), format!("le {day} {month}")],
     }
 }
@@ -129,6 +147,8 @@ pub(super) fn times(language: &str, hour: usize, minute: usize) -> Vec<String> {
         ("de", _) => format!("{} Uhr {minutes}", say(hour)),
         ("ru", ..10) => format!("{} часов {} минут", say(hour), say(minute)),
         ("ru", _) => format!("{} часов {minutes}", say(hour)),
+        ("es", 1..) => format!("a las {} y {minutes}", say(hour)),
+        ("es", _) => format!("a las {} horas", say(hour)),
         _ => format!("{} heures {minutes}", say(hour)),
     };
     let relative = match (language, minute) {
@@ -140,6 +160,7 @@ pub(super) fn times(language: &str, hour: usize, minute: usize) -> Vec<String> {
         ("de", _) => format!("{} vor {}", say(60 - minute), say(next)),
         ("ru", ..=30) => format!("{minutes} минут {}", ordinal(language, next)),
         ("ru", _) => format!("без {} минут {}", 60 - minute, say(next)),
+        ("es", _) => format!("a las {} menos {}", say(next), say(60 - minute)),
         _ => format!("{} heures moins {}", say(next), say(60 - minute)),
     };
     vec![format!("{hour:02}:{minute:02}"), digital, relative]
