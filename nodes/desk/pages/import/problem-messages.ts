@@ -137,7 +137,7 @@ const TRANSLATIONS: [pattern: RegExp, ...replacements: TranslationsFromEnglish][
     /^"(.*)" is not a role$/,
     '„$1“ ist keine Rolle. Erlaubt sind Agent, Supervisor, Betrachter, Betreiber, Auditor und Administrator.',
     '«$1» не является ролью. Допустимы: Оператор, Супервизор, Наблюдатель, Инженер эксплуатации, Аудитор, Администратор.',
-    '«$1» no es un rol. Escriba agent, supervisor, viewer, operator, auditor o admin.',
+    '«$1» no es un rol. Escriba Agente, Supervisor, Observador, Operador, Auditor o Administrador.',
   ],
   [
     /^the skill "(.*)" has no level$/,

@@ -21,12 +21,15 @@ pub(super) const COMPLETE_DIGITS_MIN: usize = 7;
 
 /// The roles, with their other names in lowercase.
 const ROLES: [(&str, &[&str]); 6] = [
-    ("agent", &["agentin", "агент", "оператор"]),
-    ("supervisor", &["supervisorin", "супервизор"]),
-    ("viewer", &["betrachter", "наблюдатель"]),
-    ("operator", &["betreiber", "инженер эксплуатации"]),
-    ("auditor", &["prüfer", "аудитор"]),
-    ("admin", &["administrator", "administratorin", "администратор"]),
+    ("agent", &["agentin", "агент", "оператор", "agente"]),
+    ("supervisor", &["supervisorin", "супервизор", "supervisora"]),
+    ("viewer", &["betrachter", "наблюдатель", "observador", "observadora"]),
+    ("operator", &["betreiber", "инженер эксплуатации", "operador", "operadora"]),
+    ("auditor", &["prüfer", "аудитор", "auditora"]),
+    (
+        "admin",
+        &["administrator", "administratorin", "администратор", "administrador", "administradora"],
+    ),
 ];
 
 /// The caller ID that stands for anonymous calls.

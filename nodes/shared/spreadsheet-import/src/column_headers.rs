@@ -141,7 +141,7 @@ const AGENT: &str = "agent, agent name, preferred agent, berater, betreuer, cons
 const PRIORITY: &str = "priority, prio, priorität, priorité, приоритет, prioridad";
 
 const MOBILE: &str = "mobile, mobile phone, cell, cell phone, handy, mobil, mobiltelefon, mobilnummer, portable, мобильный, \
-    мобильный телефон, телефон переносной, móvil";
+    мобильный телефон, телефон переносной, móvil, teléfono móvil, celular";
 
 const FULL_NAME: &str = "full name, display name, vollständiger name, voller name, anzeigename, nom complet, nom et prénom, \
     фио, полное имя, nombre completo, nombre y apellidos";
@@ -232,11 +232,15 @@ static CALLERS: &[ImportColumnDefinition] = &[
         Company,
         "name",
         "company, company name, firm, firma, firmenname, unternehmen, société, entreprise, raison sociale, компания, \
-         фирма, организация, empresa, compañía, razón social",
+         фирма, организация, empresa, compañía, razón social, organización",
     ),
     define(Title, "name", FULL_NAME),
     define(GivenName, "name", GIVEN_NAME),
-    define(MiddleName, "name", "middle name, additional name, weitere vornamen, отчество"),
+    define(
+        MiddleName,
+        "name",
+        "middle name, additional name, weitere vornamen, отчество, segundo nombre",
+    ),
     define(FamilyName, "name", FAMILY_NAME),
     define(Numbers, "numbers", PHONE),
     define(
@@ -244,7 +248,7 @@ static CALLERS: &[ImportColumnDefinition] = &[
         "numbers",
         "business phone, work phone, office phone, home phone, other phone, primary phone, telefon geschäftlich, \
          telefon privat, weiteres telefon, haupttelefon, рабочий телефон, домашний телефон, другой телефон, \
-         основной телефон",
+         основной телефон, teléfono del trabajo, teléfono particular, otro teléfono, teléfono principal",
     ),
     ambiguous(Numbers, "numbers", NUMBER),
     define(MobileNumbers, "numbers", MOBILE),
@@ -270,10 +274,10 @@ static REGIONS: &[ImportColumnDefinition] = &[
         Prefixes,
         "numbers",
         "prefix, prefixes, area code, dialling code, vorwahl, vorwahlen, ortsvorwahl, indicatif, préfixe, префикс, \
-         prefijo, indicativo",
+         prefijo, indicativo, código de área",
     ),
-    ambiguous(Prefixes, "numbers", "code, код"),
-    define(CountryCodes, "numbers", "country code, ländervorwahl"),
+    ambiguous(Prefixes, "numbers", "code, код, código"),
+    define(CountryCodes, "numbers", "country code, ländervorwahl, código de país"),
 ];
 
 static CALENDARS: &[ImportColumnDefinition] = &[

@@ -24,8 +24,8 @@ pub(super) struct KnownExport {
 }
 
 const OUTLOOK_SIGNATURE: &[&[&str]] = &[
-    &["business phone", "telefon geschäftlich", "рабочий телефон"],
-    &["business fax", "fax geschäftlich", "рабочий факс"],
+    &["business phone", "telefon geschäftlich", "рабочий телефон", "teléfono del trabajo"],
+    &["business fax", "fax geschäftlich", "рабочий факс", "fax del trabajo"],
 ];
 
 static EXPORTS: [KnownExport; 6] = [
@@ -95,9 +95,10 @@ static EXPORTS: [KnownExport; 6] = [
                 Numbers,
                 "numbers",
                 "company main phone, car phone, callback, radio phone, isdn, telefon firma, autotelefon, rückmeldung, \
-                 основной телефон организации, телефон в машине, обратный вызов, радиотелефон",
+                 основной телефон организации, телефон в машине, обратный вызов, радиотелефон, \
+                 teléfono del coche, devolución de llamada, radioteléfono",
             ),
-            define(Ignored, "", "priority, priorität, важность"),
+            define(Ignored, "", "priority, priorität, важность, prioridad"),
         ],
         is_address_book: true,
         translate: |_| Ok(()),
@@ -107,10 +108,14 @@ static EXPORTS: [KnownExport; 6] = [
         import_kind: ImportKind::Agents,
         signature: OUTLOOK_SIGNATURE,
         columns: &[
-            define(Number, "number", "business phone, telefon geschäftlich, рабочий телефон"),
-            define(OptionalTeam, "team", "department, abteilung, отдел"),
+            define(
+                Number,
+                "number",
+                "business phone, telefon geschäftlich, рабочий телефон, teléfono del trabajo",
+            ),
+            define(OptionalTeam, "team", "department, abteilung, отдел, departamento"),
             // "User 1" is a custom field, and "Telefon (privat)" must not become the caller ID.
-            define(Ignored, "", "title, user, benutzer, пользователь, telefon"),
+            define(Ignored, "", "title, user, benutzer, пользователь, usuario, telefon"),
         ],
         is_address_book: false,
         translate: |_| Ok(()),

@@ -10,7 +10,7 @@ use crate::{
 
 const PHONE_HEADERS: &str = "alt phone, alternate phone, alternative phone, phone value, phone no, phone numbers, \
     mobile number, mobile phone number, cell number, contact number, contact phone, landline, msisdn, handynummer, \
-    festnetz";
+    festnetz, teléfono fijo";
 /// The headers, in addition to those that `cordctl import callers` recognises.
 const HEADERS: [(ColumnMeaning, &str); 7] = [
     (ColumnMeaning::Phone, PHONE_HEADERS),
@@ -21,14 +21,14 @@ const HEADERS: [(ColumnMeaning, &str); 7] = [
     (
         ColumnMeaning::Reason,
         "reason, comment, comments, note, notes, grund, kommentar, bemerkung, raison, motif, \
-         причина, комментарий, motivo",
+         причина, комментарий, motivo, comentario, comentarios",
     ),
     (
         ColumnMeaning::CountryCode,
         "phone code, calling code, country calling code, phone country code, dial code, \
-         dialing code, dialling code, ländervorwahl, country code",
+         dialing code, dialling code, ländervorwahl, country code, código de país",
     ),
-    (ColumnMeaning::AreaCode, "area code, npa, vorwahl, ortsvorwahl"),
+    (ColumnMeaning::AreaCode, "area code, npa, vorwahl, ortsvorwahl, código de área"),
     (ColumnMeaning::UtcOffset, "gmt offset now, gmt offset, utc offset"),
     (ColumnMeaning::Status, "status, lead status"),
 ];

@@ -51,7 +51,7 @@ pub(super) struct FileFormat {
 
 const TIME_ZONE: (Column, &str) = (
     Column::TimeZone,
-    "time zone,tz,time zone name,utc offset,gmt offset,gmt,zeitzone,часовой пояс",
+    "time zone,tz,time zone name,utc offset,gmt offset,gmt,zeitzone,часовой пояс,zona horaria",
 );
 
 pub(super) const HISTORY: FileFormat = FileFormat {
@@ -65,14 +65,14 @@ pub(super) const HISTORY: FileFormat = FileFormat {
         ),
         (
             Column::Time,
-            "time,time of day,uhrzeit,zeit,heure,hora,время,interval,intervall,интервал,period,\
+            "time,time of day,uhrzeit,zeit,heure,hora,время,interval,intervall,интервал,intervalo,period,\
              time slot,half hour,hour",
         ),
         TIME_ZONE,
         (
             Column::Calls,
             "calls offered,offered calls,offered,contacts offered,offer,angeboten,\
-             angebotene anrufe,calls,incoming contact volume,\
+             angebotene anrufe,llamadas ofrecidas,calls,incoming contact volume,\
              contacts queued,contacts incoming,incoming calls,inbound calls,calls received,\
              call volume,call count,number of calls,total calls,volume,contacts,chats,emails,\
              anrufe,appels,llamadas,звонки,вызовы",
@@ -88,12 +88,12 @@ pub(super) const HISTORY: FileFormat = FileFormat {
             "handled,interactions handled,contacts handled,calls handled,answered,calls answered",
         ),
         (Column::Queue, "queue,queue name,warteschlange,cola,очередь"),
-        (Column::MediaType, "media type,channel type,channel,kanal,канал"),
-        (Column::Breakdown, "language,skill set,skill,skills,sprache,язык"),
+        (Column::MediaType, "media type,channel type,channel,kanal,канал,canal"),
+        (Column::Breakdown, "language,skill set,skill,skills,sprache,язык,idioma"),
         (Column::IntervalLength, "interval duration,interval length,time interval"),
         (Column::CallId, "call id,contact id,conversation id,interaction id,unique id"),
     ],
-    decisive_words: "timezone zeitzone mediatype",
+    decisive_words: "timezone zeitzone zonahoraria mediatype",
     decisive_values: "am pm a.m. p.m.",
     doubtful_words: "direction channel media offset utc",
     grid: [Column::Start, Column::Calls],
@@ -105,27 +105,28 @@ pub(super) const SHIFTS: FileFormat = FileFormat {
         (
             Column::Agent,
             "agent,login,agent login,user name,email,email address,agent name,user,employee,\
-             employee name,full name,name,agent id,mitarbeiter,agente,оператор,сотрудник,\
+             employee name,full name,name,agent id,mitarbeiter,agente,оператор,сотрудник,empleado,\
              work email,member,logon id,employee id,employee number,personalnummer,tv id,id",
         ),
         (Column::AgentAlternative, "agent alternative"),
-        (Column::FirstName, "first name,given name,vorname,prénom,имя"),
-        (Column::LastName, "last name,surname,family name,nachname,фамилия"),
+        (Column::FirstName, "first name,given name,vorname,prénom,имя,nombre"),
+        (Column::LastName, "last name,surname,family name,nachname,фамилия,apellido,apellidos"),
         (
             Column::Date,
-            "start date,date,shift date,schedule date,datum,fecha,дата,day,tag,exc date,sched date",
+            "start date,date,shift date,schedule date,datum,fecha de inicio,fecha,дата,day,tag,\
+             exc date,sched date",
         ),
         (
             Column::Start,
             "start,start time,activity start,shift start,shift start time,start date time,begin,\
-             from,beginn,startzeit,von,début,inicio,начало",
+             from,beginn,startzeit,von,début,inicio,hora de inicio,начало",
         ),
-        (Column::Time, "time,shift,hours,zeit,schicht,время,смена"),
-        (Column::EndDate, "end date,enddatum"),
+        (Column::Time, "time,shift,hours,zeit,schicht,время,смена,turno,horario"),
+        (Column::EndDate, "end date,enddatum,fecha de fin"),
         (
             Column::End,
             "end,end time,activity end,shift end,shift end time,end date time,finish,stop,to,until,\
-             ende,endzeit,bis,fin,конец,окончание",
+             ende,endzeit,bis,fin,hora de fin,конец,окончание",
         ),
         TIME_ZONE,
         (
@@ -133,12 +134,16 @@ pub(super) const SHIFTS: FileFormat = FileFormat {
             "activity,activity name,activity type,activity code,shift activity,task,type,\
              aktivität,tätigkeit,activité,actividad,активность",
         ),
-        (Column::Exception, "exception,exception code,time off reason,absence,abwesenheit"),
+        (
+            Column::Exception,
+            "exception,exception code,time off reason,absence,abwesenheit,ausencia",
+        ),
     ],
     decisive_words: "timezone zeitzone exception absence absent abwesenheit timeoff vacation holiday \
-                     leave sickness sick pto off dayoff urlaub krank",
+                     leave sickness sick pto off dayoff urlaub krank zonahoraria ausencia vacaciones",
     decisive_values: "am pm a.m. p.m. vacation vac holiday leave pto sick training meeting coaching \
-                      lunch break absent absence off restday noshow urlaub krank schulung abwesend frei",
+                      lunch break absent absence off restday noshow urlaub krank schulung abwesend frei \
+                      vacaciones ausente baja libre descanso formación",
     doubtful_words: "status break lunch meal pause cancel approv label queue channel media offset",
     grid: [Column::Agent, Column::Start],
     description: "agent, start and end, and optionally date and activity",

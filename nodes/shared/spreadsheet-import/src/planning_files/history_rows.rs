@@ -332,7 +332,7 @@ fn read_seconds(
         let number = numbers.read(cell, column)?;
         if mentions(&["seconds"]) {
             number
-        } else if mentions(&["m", "min", "mins", "minutes", "minuten", "мин"]) {
+        } else if mentions(&["m", "min", "mins", "minutes", "minuten", "мин", "minutos"]) {
             number * 60.0
         } else if mentions(&["ms", "milliseconds"]) {
             number / 1_000.0

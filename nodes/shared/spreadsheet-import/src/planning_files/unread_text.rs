@@ -24,7 +24,7 @@ const ZONE_WORDS: &str =
     "et ct pt eastern central mountain pacific america europe asia africa australia";
 /// What suggests a time zone in a title, apart from an abbreviation in capitals.
 const ZONE_PHRASES: &str =
-    "time zone,timezone,zeitzone,eastern time,central time,mountain time,pacific time";
+    "time zone,timezone,zeitzone,zona horaria,eastern time,central time,mountain time,pacific time";
 /// The first parts of IANA names.
 const ZONE_AREAS: &str = "Africa America Asia Atlantic Australia Canada Europe Indian Pacific US";
 
