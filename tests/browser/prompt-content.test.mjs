@@ -34,7 +34,7 @@ test('a second language keeps the first, and callers fall back to the default la
 
 test('the built-in prompts have the texts of the built-in voice', () => {
   assert.deepEqual([...BUILT_IN_PROMPTS.keys()].sort(), [...BUILT_IN_NAMES].sort());
-  for (const language of ['en', 'de', 'fr', 'ru']) {
+  for (const language of ['en', 'de', 'es', 'fr', 'ru']) {
     const script = readFileSync(new URL(`../../gateway/speech/voices/${language}.txt`, import.meta.url), 'utf8');
     for (const [name, prompt] of BUILT_IN_PROMPTS) {
       assert.equal(promptVersions(prompt).find((version) => version.language === language)?.text, new RegExp(`^${name}: (.+)`, 'm').exec(script)?.[1], name);
