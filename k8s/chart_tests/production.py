@@ -1,5 +1,6 @@
 """Tests of values-production.yaml with the files of docs/production.md: the Secrets, the master key and Whisper."""
 
+import ast
 import base64
 import re
 from collections.abc import Iterator
@@ -165,8 +166,8 @@ def whisper_problems(objects: list[Object]) -> Iterator[str]:
 def voice_problems() -> Iterator[str]:
     """Check that the local engine speaks the prompts with its default voices, unless another engine is named."""
     url = "--tts-url=http://cordboard-whisper.cordboard.svc.cluster.local:8178"
-    [default_voices] = re.findall(r'^DEFAULT_VOICES = "(.*)"', ENGINE_VOICES.read_text(), re.MULTILINE)
-    voices = ",".join(sorted({f"{name[:2]}={name[:2]}" for name in default_voices.split(",")}))
+    [default_voices] = re.findall(r"^DEFAULT_VOICES = (\([^)]*\))", ENGINE_VOICES.read_text(), re.MULTILINE)
+    voices = ",".join(sorted({f"{name[:2]}={name[:2]}" for name in ast.literal_eval(default_voices).split(",")}))
     cases: list[tuple[Values, set[str]]] = [
         ({}, {url, f"--tts-voices={voices}"}),
         ({"tts": {"voices": {"es": "es"}}}, {url, "--tts-voices=es=es"}),

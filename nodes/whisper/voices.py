@@ -12,7 +12,10 @@ REPOSITORY = "rhasspy/piper-voices"
 # Voices for the languages of the built-in prompts. The Piper project lists each as trained only on recordings that
 # allow commercial use. Cori also speaks the built-in English prompts, and LJSpeech is her fallback. A voice of high
 # quality takes several times as long, which is too slow for reading an answer back.
-DEFAULT_VOICES = "en_GB-cori-medium,en_US-ljspeech-medium,de_DE-thorsten-medium,fr_FR-siwis-medium,ru_RU-denis-medium"
+DEFAULT_VOICES = (
+    "en_GB-cori-medium,en_US-ljspeech-medium,de_DE-thorsten-medium,"
+    "es_ES-davefx-medium,fr_FR-siwis-medium,ru_RU-denis-medium"
+)
 # The file in which a voice names its training data and their licence.
 MODEL_CARD = "MODEL_CARD"
 VOICE_NAME = re.compile(r"((?P<language>[a-z]+)_[A-Z]+)-(\w+)-(\w+)")

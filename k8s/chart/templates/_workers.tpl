@@ -110,7 +110,7 @@ named after the flag that reads it.
 {{- $tts := .Values.tts | default dict }}
 {{- if include "cordboard.tts.isLocal" . }}
 {{- /* The engine names each voice after its language. These are the languages of its default voices. */}}
-{{- $tts = dict "url" (include "cordboard.stt.url" .) "voices" ($tts.voices | default (dict "de" "de" "en" "en" "fr" "fr" "ru" "ru")) }}
+{{- $tts = dict "url" (include "cordboard.stt.url" .) "voices" ($tts.voices | default (dict "de" "de" "en" "en" "es" "es" "fr" "fr" "ru" "ru")) }}
 {{- end }}
 {{- $stt := .Values.stt | default dict }}
 {{- $voices := list }}
