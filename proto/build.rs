@@ -39,6 +39,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "scim",
         "audit_log",
         "staffing",
+        "switches",
         "recording_api",
         "recording_retention",
         "speech",

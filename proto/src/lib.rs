@@ -15,8 +15,8 @@ pub mod unary;
 pub use api_types::{
     DESCRIPTORS, INTER_DIGIT_TIMEOUT_MS, MEDIA_CONNECT_TIMEOUT_MS, REFUSAL_RETENTION_MS,
     RefusalCause, SOUND_FILE_BYTES_MAX, SPOKEN_NAME_CHARS_MAX, TenantName,
-    UNCOMMITTED_PAUSE_TONE_MS, call_statistics, caller_id_spellings, is_speakable_name, mos, sms,
-    trunk_variables, with_plus_sign, without_separators,
+    UNCOMMITTED_PAUSE_TONE_MS, call_statistics, caller_id_spellings, is_speakable_name,
+    language_tags, mos, sms, trunk_variables, with_plus_sign, without_separators,
 };
 
 /// Version 1 of every message and service.

@@ -5,6 +5,7 @@
 //! is not ready in time, the greeting continues without it. The audio is cached in memory only.
 //!
 //! The read-back of a slot's text is synthesised in the same way, but is spelled instead of omitted.
+//! An announcement waits for a flow's sentence, and is reported as incomplete without it.
 
 use std::{
     collections::VecDeque,
@@ -30,7 +31,7 @@ use crate::{
 
 /// The prefix of the keys under which the synthesised audio of caller names is stored in the
 /// gateway's audio cache. A full key is `name/<language>/<name>`.
-const NAME_PREFIX: &str = "name/";
+const NAME_PREFIX: &str = media::OPTIONAL_PREFIX;
 /// The prefix of the keys of read-back texts.
 const TEXT_PREFIX: &str = "text/";
 /// A read-back is spelled if its audio takes longer than this. The announcement would skip it after
@@ -38,6 +39,8 @@ const TEXT_PREFIX: &str = "text/";
 const READ_BACK_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum number of caller names whose synthesised audio is cached.
 const NAMES_MAX: usize = 500;
+/// The total length of the cached sentences: 20 minutes. They share the audio cache with the prompts.
+const SENTENCE_SAMPLES_MAX: usize = 20 * 60 * 8_000;
 /// The concurrent TTS requests. A greeting omits a name that is beyond its tenant's share.
 const REQUESTS: Limits = Limits::new(64, 16);
 /// The timeout for synthesising a caller's name. A greeting gives up on the name sooner, but a late
@@ -56,6 +59,8 @@ pub(crate) struct CallerNameTts {
     /// The prompt names under which synthesised caller names are cached in the media plane, oldest
     /// first.
     cached: Arc<Mutex<VecDeque<String>>>,
+    /// The cached sentences with their lengths, least recently used first.
+    sentences: Arc<Mutex<VecDeque<(String, usize)>>>,
     permits: FairSemaphore,
     rotation: NodeRotation,
 }
@@ -74,6 +79,7 @@ impl CallerNameTts {
             channels,
             runtime: Handle::current(),
             cached: Arc::default(),
+            sentences: Arc::default(),
             permits: FairSemaphore::new("caller_names", REQUESTS),
             rotation: NodeRotation::default(),
         }
@@ -90,12 +96,15 @@ impl CallerNameTts {
             self.evict(&prompt_name);
             return prompt_name;
         };
-        let (names, reserved_name) = (self.clone(), prompt_name.clone());
+        let names = self.clone();
+        let reserved_name = prompt_name.clone();
         let request = SpeakNameRequest {
             name: name.to_owned(),
             language: language.to_owned(),
             tenant_number: tenant,
+            is_sentence: false,
         };
+
         self.runtime.spawn(async move {
             let started = Instant::now();
             let audio = names.synthesize(&request).await;
@@ -132,12 +141,14 @@ impl CallerNameTts {
             return prompt_name;
         }
         let slot = self.permits.try_acquire(&tenant.to_string());
-        let (names, reserved_name) = (self.clone(), prompt_name.clone());
+        let names = self.clone();
+        let reserved_name = prompt_name.clone();
         let voice = Language::from_tag(language).unwrap_or(Language::ENGLISH);
         let request = SpeakNameRequest {
             name: text.to_owned(),
             language: language.to_owned(),
             tenant_number: tenant,
+            is_sentence: false,
         };
         self.runtime.spawn(async move {
             let audio = match slot {
@@ -159,6 +170,56 @@ impl CallerNameTts {
             names.evict(&reserved_name);
         });
         prompt_name
+    }
+
+    /// Returns the key of a sentence's audio, and prepares that audio in the background if it is not cached.
+    pub(crate) fn sentence_prompt(&self, tenant: u32, text: &str, language: &str) -> String {
+        let prompt_name = format!("{}{tenant}/{language}/{text}", media::SENTENCE_PREFIX);
+        if !self.media.reserve_prompt(&prompt_name) {
+            let mut cached = self.sentences.lock().unwrap_or_else(PoisonError::into_inner);
+            let used =
+                cached.iter().rposition(|it| it.0 == prompt_name).and_then(|at| cached.remove(at));
+            cached.extend(used);
+            return prompt_name;
+        }
+
+        let names = self.clone();
+        let reserved_name = prompt_name.clone();
+        let request = SpeakNameRequest {
+            name: text.to_owned(),
+            language: language.to_owned(),
+            tenant_number: tenant,
+            is_sentence: true,
+        };
+        self.runtime.spawn(async move {
+            let synthesis = async {
+                let _slot = names.permits.acquire(&tenant.to_string()).await.ok()?;
+                names.synthesize(&request).await
+            };
+            match timeout(TTS_TIMEOUT, synthesis).await.ok().flatten() {
+                Some(audio) if names.media.put_prompt(&reserved_name, audio.samples()) => {
+                    names.cache_sentence(reserved_name, audio.samples().len());
+                }
+                _ => {
+                    tracing::warn!(tenant, "cannot play a flow's text: text-to-speech failed, or the audio cache is full");
+                    names.media.put_prompt(&reserved_name, &[]);
+                    names.evict(&reserved_name);
+                }
+            }
+        });
+        prompt_name
+    }
+
+    fn cache_sentence(&self, prompt_name: String, samples: usize) {
+        let mut cached = self.sentences.lock().unwrap_or_else(PoisonError::into_inner);
+        cached.push_back((prompt_name, samples));
+        let mut total: usize = cached.iter().map(|it| it.1).sum();
+        while total > SENTENCE_SAMPLES_MAX
+            && let Some((oldest, samples)) = cached.pop_front()
+        {
+            total -= samples;
+            self.evict(&oldest);
+        }
     }
 
     /// Requests TTS from each node in turn and returns the first result.

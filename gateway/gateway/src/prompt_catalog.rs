@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use proto::language_tags;
 use proto::v1::{PromptAudioFiles, PromptTranslation};
 
 /// The audio of one prompt per language. An empty language means the tenant's default language.
@@ -32,12 +33,7 @@ impl PromptCatalog {
     /// first audio file is used.
     pub(crate) fn audio_id(&self, tenant: u32, name: &str, languages: [&str; 2]) -> Option<&str> {
         let variants = self.0.get(&(tenant, name.to_owned()))?;
-        let [caller_language, tenant_language] = languages;
-        let of = |language: &str| variants.iter().find(|variant| variant.language == language);
-        let variant = if caller_language.is_empty() { None } else { of(caller_language) };
-        let variant =
-            variant.or_else(|| of("")).or_else(|| of(tenant_language)).or_else(|| variants.first());
-        variant.map(|variant| variant.sound.as_str())
+        Some(&language_tags::choose(variants, |it| &it.language, languages)?.sound)
     }
 }
 
@@ -73,9 +69,12 @@ mod tests {
             name: "p".into(),
             wordings: vec![variant("de"), variant("fr")],
         });
-        for (languages, audio_id) in
-            [(["fr", "de"], "sfr"), (["", "de"], "sde"), (["ru", "de"], "sde"), (["", "en"], "sde")]
-        {
+        for (languages, audio_id) in [
+            (["fr-CA", "de"], "sfr"),
+            (["", "de"], "sde"),
+            (["ru", "de"], "sde"),
+            (["", "en"], "sde"),
+        ] {
             assert_eq!(catalog.audio_id(1, "p", languages), Some(audio_id), "{languages:?}");
         }
         catalog.update(PromptAudioFiles { shard: 1, name: "p".into(), wordings: Vec::new() });

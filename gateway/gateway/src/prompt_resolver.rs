@@ -29,6 +29,8 @@ const VOICE_PREFIX: &str = "voice/";
 const CALLER_NAME_PREFIX: &str = "=name:";
 /// Marks a part of an announcement as a text that the caller must hear even without text-to-speech.
 const TEXT_PREFIX: &str = "=text:";
+/// Marks a part of an announcement as a sentence of a flow.
+const SENTENCE_PREFIX: &str = "=say:";
 /// Prefix under which the media plane caches voicemail audio.
 const VOICEMAIL_PREFIX: &str = "message/";
 /// Maximum number of voicemails cached for replay.
@@ -89,6 +91,11 @@ impl PromptResolver {
             && !self.media.has_prompt(part)
     }
 
+    /// Returns true if the media plane has the audio of a resolved part.
+    pub(crate) fn can_play(&self, part: &str) -> bool {
+        self.media.has_prompt(part)
+    }
+
     /// Notes that an attempt to load the prompts has ended. Returns true if it was the first.
     pub(crate) fn finish_loading(&self) -> bool {
         !self.loaded_once.swap(true, SeqCst)
@@ -122,10 +129,13 @@ impl PromptResolver {
         let tenant_language = view.languages.of_tenant(tenant);
         let tag = if language.is_empty() { tenant_language } else { language };
         let voice_language = Language::from_tag(tag).unwrap_or(Language::ENGLISH);
+
         let mut resolved = Vec::with_capacity(parts.len());
         for part in parts {
             if let Some(name) = part.strip_prefix(CALLER_NAME_PREFIX) {
                 resolved.push(self.caller_names.prompt_name(tenant, name, tag));
+            } else if let Some(text) = part.strip_prefix(SENTENCE_PREFIX) {
+                resolved.push(self.caller_names.sentence_prompt(tenant, text, tag));
             } else if let Some(text) = part.strip_prefix(TEXT_PREFIX) {
                 let prompt = |piece| self.caller_names.read_back_prompt(tenant, piece, tag);
                 resolved.extend(text_read_back::pieces(text).into_iter().map(prompt));

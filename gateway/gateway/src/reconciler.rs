@@ -425,9 +425,9 @@ impl LegReconciler {
             MediaEvent::Impaired { key, quality } => self.on_impaired_audio(key, &quality),
             MediaEvent::EarlyMedia { key, is_arriving } => self.on_early_rtp(key, is_arriving),
             MediaEvent::MediaTimeout { key } => self.on_media_timeout(now_ms, key),
-            MediaEvent::AnnouncementFinished { key, number } => {
+            MediaEvent::AnnouncementFinished { key, number, is_incomplete } => {
                 self.start_silence_timer(key);
-                self.on_announcement_ended(key, number);
+                self.on_announcement_ended(key, number, is_incomplete);
             }
             MediaEvent::Digit { key, digit } => self.on_dtmf(now_ms, key, digit),
             MediaEvent::KeyHeld { key } => self.on_key_held(now_ms, key),

@@ -172,7 +172,7 @@ pub(crate) struct MediaEventLoop {
     datagrams_left: bool,
     /// The legs whose announcement or DTMF has just ended. Each entry holds the leg's index in the
     /// leg table and, if the gateway asked to be notified, the announcement's ID.
-    finished_announcements: Vec<(u32, Option<u32>)>,
+    finished_announcements: Vec<(u32, Option<(u32, bool)>)>,
     next_housekeeping_ms: u64,
     /// DTLS datagrams from browsers that are waiting to be processed.
     dtls_queue: VecDeque<QueuedDtlsDatagram>,

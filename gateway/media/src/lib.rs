@@ -80,7 +80,9 @@ mod voicemail_recorder;
 mod waiting_tone;
 mod webrtc;
 
-pub use announcement_playback::{DIGITS_MAX, LATE_MS_MAX, PARTS_MAX};
+pub use announcement_playback::{
+    DIGITS_MAX, LATE_MS_MAX, OPTIONAL_PREFIX, PARTS_MAX, SENTENCE_PREFIX,
+};
 pub use call_capture::{CaptureBatch, CaptureSource, CaptureTarget, CapturedPacket, RecordingId};
 pub use capture_events::{CapturedEvent, CapturedEventKind};
 pub use dscp::Dscp;

@@ -390,6 +390,8 @@ pub enum MediaEvent {
         key: MediaLegId,
         /// The identifying number that the gateway passed to [`MediaBackend::announce`].
         number: u32,
+        /// True if the audio of a part was missing.
+        is_incomplete: bool,
     },
     /// The early media of a leg with [`AudioWatch::EarlyMedia`] has started or stopped.
     EarlyMedia {

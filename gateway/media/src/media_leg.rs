@@ -245,11 +245,13 @@ impl MediaLeg {
         self.announcement = announcement;
     }
 
-    /// Ends the current announcement. Returns its ID if an `AnnouncementFinished` event must be
-    /// emitted for it.
-    pub(crate) fn end_announcement(&mut self) -> Option<u32> {
-        self.announcement = None;
-        self.last_announcement.filter(|(_, notify)| *notify).map(|(number, _)| number)
+    /// Ends the current announcement. Returns its ID and whether it was incomplete, if an
+    /// `AnnouncementFinished` event must be emitted for it.
+    pub(crate) fn end_announcement(&mut self) -> Option<(u32, bool)> {
+        let is_incomplete = self.announcement.take().is_some_and(|it| it.is_incomplete());
+        self.last_announcement
+            .filter(|(_, notify)| *notify)
+            .map(|(number, _)| (number, is_incomplete))
     }
 
     /// Starts or stops recording the remote party's audio. Recording begins after the current

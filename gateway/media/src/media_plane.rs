@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use crate::announcement_playback::{AnnouncementPlayback, resolve_parts};
+use crate::announcement_playback::AnnouncementPlayback;
 use crate::call_capture::{CaptureBatch, CaptureOutbox, CaptureTarget};
 use crate::event_loop::{
     LegSocket, MediaCommand, MediaEventLoop, MediaThreadContext, PollerWaker, SocketPoller,
@@ -305,17 +305,9 @@ impl MediaPlane {
     /// [`LATE_MS_MAX`](crate::LATE_MS_MAX) in total for prompts that are still being synthesized.
     /// It ends early if a source leg is added or the leg's sources change to silence.
     pub fn announce(&self, key: MediaLegId, number: u32, parts: &[String], notify: bool) {
-        let (prompts, missing) = resolve_parts(&self.shared.prompts, parts);
-        self.shared.send(
-            key,
-            MediaCommand::Announce {
-                key,
-                number,
-                announcement: AnnouncementPlayback::new(prompts),
-                missing,
-                notify,
-            },
-        );
+        let (announcement, missing) = AnnouncementPlayback::of_parts(&self.shared.prompts, parts);
+        self.shared
+            .send(key, MediaCommand::Announce { key, number, announcement, missing, notify });
     }
 
     /// Sends the remote party's audio to `to` as linear PCM, except during announcements. `None`
@@ -443,8 +435,7 @@ impl MediaBackend for MediaPlane {
     }
 
     fn play(&self, key: MediaLegId, parts: &[String]) {
-        let (prompts, missing) = resolve_parts(&self.shared.prompts, parts);
-        let announcement = AnnouncementPlayback::new(prompts);
+        let (announcement, missing) = AnnouncementPlayback::of_parts(&self.shared.prompts, parts);
         self.shared.send(key, MediaCommand::Play { key, announcement, missing });
     }
 

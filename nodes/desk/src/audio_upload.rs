@@ -60,7 +60,8 @@ async fn send_chunks(
         let data = data
             .map_err(|_| Status::invalid_argument("the upload was interrupted; try again"))?
             .into();
-        let chunk = AudioFileChunk { data, extension: std::mem::take(&mut extension) };
+        let chunk =
+            AudioFileChunk { is_exported: false, data, extension: std::mem::take(&mut extension) };
         if chunks.send(chunk.encode_to_vec().into()).await.is_err() {
             break;
         }

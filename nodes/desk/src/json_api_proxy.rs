@@ -41,6 +41,7 @@ const PUBLIC_SERVICES: &[&str] = &[
     "Admin",
     "Agents",
     "Alerts",
+    "Switches",
     "AuditLog",
     "Calls",
     "Campaigns",

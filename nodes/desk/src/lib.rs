@@ -97,16 +97,22 @@ impl WebServerState {
         &self,
         request: &GrpcRequest,
     ) -> Result<OwnedSemaphorePermit, tonic::Status> {
-        let centre = GetDocumentsRequest { kind: "Centre".to_owned(), name: String::new() };
-        let probe = GrpcRequest {
+        let probe = |kind: &str| GrpcRequest {
             path: PathAndQuery::from_static("/cordboard.v1.Admin/GetDocuments"),
-            message: centre.encode_to_vec().into(),
+            message: GetDocumentsRequest { kind: kind.to_owned(), name: String::new() }
+                .encode_to_vec()
+                .into(),
             is_mutating: false,
             session: request.session.clone(),
             browser: request.browser,
             metadata: Vec::new(),
         };
-        self.nodes.send(&probe).await?.into_single_message().await?;
+        let may_read =
+            async |kind| self.nodes.send(&probe(kind)).await?.into_single_message().await;
+        // The scope `tables` reads switches too, which are small.
+        if let Err(refusal) = may_read("Centre").await {
+            may_read("Switch").await.map_err(|_| refusal)?;
+        }
         self.limits.acquire_large_request().map_err(|limit| self.too_many_requests(limit))
     }
 }

@@ -2,6 +2,7 @@
 //! into documents. It changes nothing: the browser passes the documents to `Admin/Apply`.
 //! The kinds `CampaignContacts` and `DoNotCall` yield rows for the `Campaigns` service instead,
 //! `ForecastHistory` for `Forecasts/ImportForecastHistory`, and `Shifts` for `Shifts/ImportShifts`.
+//! `Table` yields the rows of one document.
 //!
 //! The file is parsed in a child process, so that a damaged or hostile workbook that crashes the
 //! parser, loops or exhausts its memory cannot affect the desk server.
@@ -46,6 +47,8 @@ pub(crate) const METHOD: &str = "Admin/GetDocuments";
 pub const IMPORT_PARSER_COMMAND: &str = "parse-import";
 /// The kind of a history file.
 const HISTORY_KIND: &str = "ForecastHistory";
+/// The kind of a file with the rows of a Table document.
+const TABLE_KIND: &str = "Table";
 /// The kinds that `planning_files` reads.
 const PLANNING_KINDS: [&str; 2] = [HISTORY_KIND, "Shifts"];
 /// Maximum time to parse one file.
@@ -81,11 +84,12 @@ pub(crate) async fn import(
         (is_planning || list_kind(kind).is_some()) && is_supervisor(desk, &get_documents).await?;
     let needed_kinds = match ImportKind::from_document_kind(kind) {
         Some(import_kind) => [&[import_kind.document_kind()], import_kind.related_kinds()].concat(),
+        None if kind == TABLE_KIND => Vec::new(),
         None if is_supervisor || is_planning => Vec::new(),
         None if list_kind(kind).is_some() => vec!["Centre"],
         None => {
             return Err(Status::invalid_argument(
-                "only Agent, Caller, Number, Region, Calendar, CampaignContacts, DoNotCall, ForecastHistory and Shifts can be imported",
+                "only Agent, Caller, Number, Region, Calendar, Table, CampaignContacts, DoNotCall, ForecastHistory and Shifts can be imported",
             ));
         }
     };
@@ -144,6 +148,7 @@ fn cli_command(kind: &str) -> &'static str {
     match kind {
         HISTORY_KIND => "cordctl forecast import",
         "Shifts" => "cordctl shift import",
+        TABLE_KIND => "cordctl table import",
         _ => "cordctl import",
     }
 }
@@ -226,10 +231,16 @@ pub fn run_import_parser() -> anyhow::Result<()> {
         existing.documents.extend(list.documents);
         existing.deleted_agents.extend(list.deleted_agents);
     }
+
     let options: ImportOptions = serde_json::from_str(&job.options)?;
     if PLANNING_KINDS.contains(&job.kind.as_str()) {
         io::stdout().write_all(&read_planning_file(&job.kind, &job.file, &options)?)?;
         return Ok(io::stdout().flush()?);
+    }
+    if job.kind == TABLE_KIND {
+        let table = ImportFile::read(&options.file_name, &job.file, None)
+            .and_then(ImportFile::into_lookup_table);
+        return Ok(reply(table.map_or_else(|why| json!({ "error": why }), |it| json!(it)))?);
     }
     if let Some(kind) = list_kind(&job.kind) {
         let country = match existing.documents.first().and_then(|document| document.kind.as_ref()) {

@@ -88,6 +88,10 @@ scopes! {
     Config = "config",
     /// Reads the whole configuration and its history.
     ConfigRead = "config:read",
+    /// Changes tables, and sets switches.
+    Tables = "tables",
+    /// Reads tables and switches.
+    TablesRead = "tables:read",
     /// Changes users and teams, and revokes sessions and API tokens.
     Users = "users",
     /// Reads users, teams and the list of API tokens.

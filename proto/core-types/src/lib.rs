@@ -17,6 +17,7 @@ mod channel_settings;
 pub mod dial_policy;
 pub mod erasure;
 mod flow_steps;
+pub mod language_tags;
 mod leg_audio_instructions;
 mod leg_quality;
 mod phone_extensions;
@@ -36,7 +37,9 @@ pub mod trunk_variables;
 
 pub use caller_id_spellings::caller_id_spellings;
 pub use channel_settings::{ConversationTimeouts, NO_INTERRUPTIONS};
-pub use flow_steps::SUB_FLOW_DEPTH_MAX;
+pub use flow_steps::{
+    SENTENCE_CHARS_MAX, SUB_FLOW_DEPTH_MAX, TextPiece, parse_callback_time, text_pieces,
+};
 pub use leg_quality::mos;
 pub use phone_extensions::split_extension;
 pub use phone_numbers::{

@@ -14,8 +14,10 @@ use cel::{
 };
 use core_types::v1::{Table, TableRow};
 
-use crate::facts::{QUEUE_FIELDS, SCHEDULE_FIELDS, TIME_FIELDS, call_field, read_field};
-use crate::{Error, Facts, LocalTime, QueueFacts, ScheduleFacts, Value};
+use crate::facts::{
+    MESSAGE_FIELDS, QUEUE_FIELDS, SCHEDULE_FIELDS, TIME_FIELDS, call_field, read_field,
+};
+use crate::{Error, Facts, LocalTime, MessageFacts, QueueFacts, ScheduleFacts, Value};
 
 static OBJECT_TYPE: Type = Type::new_unspecified_type("object");
 
@@ -34,6 +36,9 @@ enum Object<'a> {
     Tables(&'a dyn Facts),
     Queues(&'a dyn Facts),
     Schedules(&'a dyn Facts),
+    Switches(&'a dyn Facts),
+    Message(&'a MessageFacts),
+    Form(&'a MessageFacts),
     Table(&'a Table),
     Row(&'a Table, &'a TableRow),
     Queue(QueueFacts),
@@ -59,6 +64,11 @@ pub(crate) fn evaluate(tree: &IdedExpr, facts: &dyn Facts) -> Result<Value, Erro
 fn describe(error: ExecutionError) -> Error {
     Error::new(match error {
         ExecutionError::NoSuchKey(reason) => Arc::unwrap_or_clone(reason),
+        ExecutionError::UndeclaredReference(name)
+            if ["message", "form"].contains(&name.as_str()) =>
+        {
+            format!("{name} is known only in the flow of an inbox")
+        }
         ExecutionError::UndeclaredReference(name) => format!("there is no call to read {name} of"),
         ExecutionError::FunctionError { function, .. } => {
             format!("{function}() cannot be applied to the value")
@@ -80,6 +90,9 @@ impl<'a> Object<'a> {
                 "tables" => Self::Tables(facts),
                 "queues" => Self::Queues(facts),
                 "schedules" => Self::Schedules(facts),
+                "switches" => Self::Switches(facts),
+                "message" => Self::Message(facts.message()?),
+                "form" => Self::Form(facts.message()?),
                 "now" => Self::Now(facts.now()),
                 _ => return facts.call(call_field(name)?).map(to_cel),
             },
@@ -99,6 +112,12 @@ impl<'a> Object<'a> {
                 let (column, cell) = cells.find(|(column, _)| column.name == name)?;
                 return Value::of_cell(cell, column.r#type()).map(to_cel);
             }
+            Self::Switches(facts) => return facts.switch(name).map(Value::Boolean).map(to_cel),
+            Self::Message(message) => return read_field(MESSAGE_FIELDS, message, name).map(to_cel),
+            Self::Form(message) => {
+                let (_, answer) = message.form.iter().find(|(question, _)| question == name)?;
+                return Some(Box::new(CelString::from(answer.as_str())));
+            }
             Self::Queue(queue) => return read_field(QUEUE_FIELDS, &queue, name).map(to_cel),
             Self::Schedule(state) => return read_field(SCHEDULE_FIELDS, &state, name).map(to_cel),
             Self::Now(time) => return read_field(TIME_FIELDS, &time, name).map(to_cel),
@@ -112,10 +131,16 @@ impl<'a> Object<'a> {
             Self::Variables(_) => format!("the variable {name} is not set"),
             Self::Tables(_) => format!("the table {name} does not exist"),
             Self::Schedules(_) => format!("the schedule {name} does not exist"),
+            Self::Switches(_) => format!("the switch {name} does not exist"),
+            Self::Form(_) => format!("the form has no answer to {name}"),
             Self::Queues(_) => "no queue has the name".to_owned(),
             Self::Table(table) => format!("the table {} has no row with the key", table.name),
             Self::Row(table, _) => format!("the row of the table {} has no {name}", table.name),
-            Self::Root(_) | Self::Queue(_) | Self::Schedule(_) | Self::Now(_) => {
+            Self::Root(_)
+            | Self::Message(_)
+            | Self::Queue(_)
+            | Self::Schedule(_)
+            | Self::Now(_) => {
                 format!("{name} is unknown")
             }
         }

@@ -17,8 +17,12 @@ pub trait Facts: Sync {
     fn queue(&self, name: &str) -> Option<QueueFacts>;
     /// Returns the state of a schedule.
     fn schedule(&self, name: &str) -> Option<ScheduleFacts>;
+    /// Returns whether a switch is on.
+    fn switch(&self, name: &str) -> Option<bool>;
     /// Returns the time in the tenant's time zone.
     fn now(&self) -> LocalTime;
+    /// Returns the first message of a conversation. The state machine never has it.
+    fn message(&self) -> Option<&MessageFacts>;
 }
 
 /// A value that every call has.
@@ -30,6 +34,8 @@ pub enum CallField {
     Number,
     /// The call's ID.
     CallId,
+    /// `voice`, `chat`, `sms` or `email`.
+    Channel,
     /// The language of the prompts.
     Language,
     /// The queue in which the call waits, or an empty text.
@@ -64,6 +70,23 @@ pub struct ScheduleFacts {
     pub holiday: bool,
 }
 
+/// The message with which a customer has begun a conversation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MessageFacts {
+    /// The customer's e-mail address, or else their phone number.
+    pub from: String,
+    /// The first recipient of an e-mail.
+    pub to: String,
+    /// The subject of an e-mail.
+    pub subject: String,
+    /// The text, without quotations.
+    pub text: String,
+    /// Whether the transport or a website's signature vouches for `from`.
+    pub verified: bool,
+    /// The questions of a chat's form with their answers.
+    pub form: Vec<(String, String)>,
+}
+
 /// A date and a time of day.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LocalTime {
@@ -78,10 +101,11 @@ pub struct LocalTime {
 /// The name of each field of a record, with the function that reads it.
 pub(crate) type Fields<T> = &'static [(&'static str, fn(&T) -> Value)];
 
-pub(crate) const CALL_FIELDS: [(&str, CallField); 6] = [
+pub(crate) const CALL_FIELDS: [(&str, CallField); 7] = [
     ("caller", CallField::Caller),
     ("number", CallField::Number),
     ("call_id", CallField::CallId),
+    ("channel", CallField::Channel),
     ("language", CallField::Language),
     ("queue", CallField::Queue),
     ("waited_seconds", CallField::WaitedSeconds),
@@ -98,6 +122,14 @@ pub(crate) const QUEUE_FIELDS: Fields<QueueFacts> = &[
 
 pub(crate) const SCHEDULE_FIELDS: Fields<ScheduleFacts> =
     &[("open", |it| Value::Boolean(it.open)), ("holiday", |it| Value::Boolean(it.holiday))];
+
+pub(crate) const MESSAGE_FIELDS: Fields<MessageFacts> = &[
+    ("from", |it| Value::Text(it.from.clone())),
+    ("to", |it| Value::Text(it.to.clone())),
+    ("subject", |it| Value::Text(it.subject.clone())),
+    ("text", |it| Value::Text(it.text.clone())),
+    ("verified", |it| Value::Boolean(it.verified)),
+];
 
 pub(crate) const TIME_FIELDS: Fields<LocalTime> = &[
     ("date", |it| Value::Text(format!("{:04}-{:02}-{:02}", it.date.0, it.date.1, it.date.2))),

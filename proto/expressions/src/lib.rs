@@ -13,7 +13,7 @@ use std::{cell::RefCell, collections::HashMap, fmt, rc::Rc};
 use cel::{IdedExpr, parser::PrattParser};
 use core_types::v1::{ColumnType, Table};
 
-pub use facts::{CallField, Facts, LocalTime, QueueFacts, ScheduleFacts};
+pub use facts::{CallField, Facts, LocalTime, MessageFacts, QueueFacts, ScheduleFacts};
 
 /// The maximum length of an expression, in characters.
 pub const CHARS_MAX: usize = 1_000;
@@ -51,6 +51,10 @@ pub struct Reads {
     pub queues: Vec<String>,
     /// True if it reads any queue.
     pub has_queues: bool,
+    /// The names of switches.
+    pub switches: Vec<String>,
+    /// True if it reads what a customer has written.
+    pub has_message: bool,
 }
 
 /// What an expression's result is used for.

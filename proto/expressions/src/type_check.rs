@@ -8,7 +8,8 @@ use cel::{
 use core_types::v1::{ColumnType, Table};
 
 use crate::facts::{
-    CALL_FIELDS, Fields, QUEUE_FIELDS, SCHEDULE_FIELDS, TIME_FIELDS, call_field, read_field,
+    CALL_FIELDS, Fields, MESSAGE_FIELDS, QUEUE_FIELDS, SCHEDULE_FIELDS, TIME_FIELDS, call_field,
+    read_field,
 };
 use crate::{CallField, Error, Purpose, Reads, Value};
 
@@ -64,6 +65,9 @@ enum Type<'t> {
     Queue,
     Schedules,
     Schedule,
+    Switches,
+    Message,
+    Form,
     Now,
 }
 
@@ -151,11 +155,17 @@ impl<'t> Checker<'_, 't> {
             Type::List(_) => fail("a list is used as one value; use `in`, or an index such as [0]"),
             Type::Table(_) => fail("a table is used as one value; add [KEY].COLUMN"),
             Type::Row(_) => fail("a row is used as one value; add .COLUMN"),
-            Type::Variables | Type::Tables | Type::Queues | Type::Schedules => {
-                fail("vars, tables, queues and schedules need a name, as in vars.account")
-            }
+            Type::Variables
+            | Type::Tables
+            | Type::Queues
+            | Type::Schedules
+            | Type::Switches
+            | Type::Form => fail(
+                "vars, tables, queues, schedules, switches and form need a name, as in vars.account",
+            ),
             Type::Queue => fail(format!("a queue needs a field: {}", names(QUEUE_FIELDS))),
             Type::Schedule => fail(format!("a schedule needs a field: {}", names(SCHEDULE_FIELDS))),
+            Type::Message => fail(format!("message needs a field: {}", names(MESSAGE_FIELDS))),
             Type::Now => fail(format!("now needs a field: {}", names(TIME_FIELDS))),
         }
     }
@@ -171,12 +181,17 @@ impl<'t> Checker<'_, 't> {
             "tables" => Ok(Type::Tables),
             "queues" => Ok(Type::Queues),
             "schedules" => Ok(Type::Schedules),
+            "switches" => Ok(Type::Switches),
             "now" => Ok(Type::Now),
+            "message" | "form" => {
+                self.reads.has_message = true;
+                Ok(if name == "form" { Type::Form } else { Type::Message })
+            }
             _ => {
                 let fields = CALL_FIELDS.map(|(name, _)| name).join(", ");
                 fail(format!(
                     "{name} is unknown; write a variable as vars.{name}, a name with a hyphen as \
-                     vars['a-b'] and text in quotes, or use {fields}, now, queues, schedules or tables"
+                     vars['a-b'] and text in quotes, or use {fields}, now, message, form, queues, schedules, switches or tables"
                 ))
             }
         }
@@ -209,6 +224,12 @@ impl<'t> Checker<'_, 't> {
                 reads.schedules.push(name.to_owned());
                 Ok(Type::Schedule)
             }
+            (Type::Switches, Some(name)) => {
+                reads.switches.push(name.to_owned());
+                Ok(Type::Scalar(Scalar::Boolean))
+            }
+            (Type::Form, Some(_)) => Ok(Type::Scalar(Scalar::Text)),
+            (Type::Message, Some(name)) => field_type("message", MESSAGE_FIELDS, name),
             (Type::Row(None), Some(_)) => Ok(Type::Scalar(Scalar::Unknown)),
             (Type::Row(Some(table)), Some(name)) => column_type(table, name),
             (Type::Queue, Some(name)) => field_type("a queue", QUEUE_FIELDS, name),

@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use core_types::v1::{ColumnType, Table, TableColumn, TableRow};
 use expressions::{
-    CHARS_MAX, CallField, Expression, Facts, LocalTime, Purpose, QueueFacts, ScheduleFacts, Value,
+    CHARS_MAX, CallField, Expression, Facts, LocalTime, MessageFacts, Purpose, QueueFacts,
+    ScheduleFacts, Value,
 };
 
 /// No error message may contain this value of a variable.
@@ -43,6 +44,7 @@ impl Facts for Example {
             CallField::Caller => "+4930555126",
             CallField::Number => "5000",
             CallField::CallId => "00000000000000aa",
+            CallField::Channel => "email",
             CallField::Language => "de",
             CallField::Queue => "",
             CallField::WaitedSeconds => return Some(Value::Integer(42)),
@@ -73,6 +75,22 @@ impl Facts for Example {
 
     fn schedule(&self, name: &str) -> Option<ScheduleFacts> {
         (name == "office").then_some(ScheduleFacts { open: false, holiday: true })
+    }
+
+    fn switch(&self, name: &str) -> Option<bool> {
+        (name == "evacuation").then_some(true)
+    }
+
+    fn message(&self) -> Option<&MessageFacts> {
+        static MESSAGE: std::sync::LazyLock<MessageFacts> =
+            std::sync::LazyLock::new(|| MessageFacts {
+                from: "kim@example.com".into(),
+                subject: "Re: Invoice 7".into(),
+                text: PRIVATE.into(),
+                form: vec![("Order number".into(), "77".into())],
+                ..MessageFacts::default()
+            });
+        Some(&MESSAGE)
     }
 
     fn now(&self) -> LocalTime {

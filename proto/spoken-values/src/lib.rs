@@ -54,7 +54,7 @@ pub enum SpokenValue {
     Money {
         /// The amount in the currency's minor unit. See [`minor_unit_digits`].
         minor: i64,
-        /// The ISO 4217 currency code. EUR, USD, GBP, CHF and RUB are spoken by name. Any other
+        /// The ISO 4217 currency code. EUR, USD, GBP, CHF and RUB are spoken by name, and in Spanish MXN. Any other
         /// code is spelled out, as in "twelve point five zero S E K".
         currency: String,
     },

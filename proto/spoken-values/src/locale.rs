@@ -2,13 +2,16 @@
 
 /// Countries whose decimal separator differs from the usual one of a language spoken there.
 const MIXED_SEPARATOR_COUNTRIES: [&str; 3] = ["CH", "LI", "ZA"];
+/// Spanish has both decimal separators. In other countries, a value with only one of them is ambiguous.
+const DECIMAL_COMMA_COUNTRIES: [&str; 5] = ["AR", "CL", "CO", "ES", "UY"];
+const DECIMAL_POINT_COUNTRIES: [&str; 3] = ["MX", "PR", "US"];
 /// Countries that write English dates as day/month/year.
 const DAY_FIRST_COUNTRIES: [&str; 5] = ["AU", "GB", "IE", "IN", "NZ"];
 
 /// The locale in which a value is interpreted.
 #[derive(Clone, Copy)]
 pub struct Locale<'a> {
-    /// The ISO 639-1 codes of the contact centre's language and of the call's language. The value
+    /// The BCP 47 tags of the contact centre's language and of the call's language. The value
     /// may be written in either, so a convention applies only if both share it. An empty code is
     /// ignored.
     pub languages: [&'a str; 2],
@@ -36,6 +39,8 @@ impl<'a> Locale<'a> {
         self.shared_convention(|language| match language {
             _ if MIXED_SEPARATOR_COUNTRIES.contains(&self.country) => None,
             "en" => Some('.'),
+            "es" if DECIMAL_COMMA_COUNTRIES.contains(&self.country) => Some(','),
+            "es" if DECIMAL_POINT_COUNTRIES.contains(&self.country) => Some('.'),
             "de" | "fr" | "ru" => Some(','),
             _ => None,
         })
@@ -46,8 +51,8 @@ impl<'a> Locale<'a> {
     pub(crate) fn date_order(&self, separator: char) -> Option<DateOrder> {
         self.shared_convention(|language| match (language, separator, self.country) {
             ("en", '/', "US") => Some(DateOrder::MonthFirst),
-            (_, _, "US" | "CA") => None,
-            ("de" | "fr" | "ru", '.', _) | ("fr", '/', _) => Some(DateOrder::DayFirst),
+            (_, _, "US" | "CA") | ("es", _, "" | "PA" | "PR") => None,
+            ("de" | "fr" | "ru", '.', _) | ("es" | "fr", '/', _) => Some(DateOrder::DayFirst),
             ("en", '/', country) if DAY_FIRST_COUNTRIES.contains(&country) => {
                 Some(DateOrder::DayFirst)
             }
@@ -56,8 +61,11 @@ impl<'a> Locale<'a> {
     }
 
     fn shared_convention<T: PartialEq>(&self, convention: impl Fn(&str) -> Option<T>) -> Option<T> {
-        let mut conventions =
-            self.languages.into_iter().filter(|language| !language.is_empty()).map(convention);
+        let mut conventions = self
+            .languages
+            .into_iter()
+            .filter(|language| !language.is_empty())
+            .map(|tag| convention(tag.split('-').next().unwrap_or(tag)));
         let first = conventions.next()??;
         conventions.all(|other| other.as_ref() == Some(&first)).then_some(first)
     }

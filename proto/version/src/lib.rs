@@ -375,6 +375,20 @@ features! {
     SkilledStaffing = 16,
     /// Every IVR step that can fail can have an `otherwise` action.
     StepFallbacks = 16,
+    /// A callback waits for its time or for its queue to open, and replaces only a callback to the same number.
+    ScheduledCallbacks = 16,
+    /// A yearly date with opening hours does not open a day that is otherwise closed.
+    YearlyHalfDays = 16,
+    /// Inboxes run flows, and text queues have entry and overflow rules.
+    TextRouting = 16,
+    /// A language can have a region, or three letters.
+    LanguageTags = 16,
+    /// Gateways report the prompts that they could not play.
+    MissingAudioReports = 16,
+    /// There are emergency switches.
+    Switches = 16,
+    /// A flow ends when its step has dialled one of the tenant's own numbers, and the call has reached that queue.
+    FlowEndsAtOwnNumber = 16,
 }
 
 impl Feature {

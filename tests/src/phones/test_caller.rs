@@ -100,6 +100,15 @@ impl TestCaller {
         })
     }
 
+    /// Waits until the caller receives one of these tones, and returns its index.
+    pub fn wait_for_any_tone(&self, description: &str, tones: &[f64]) -> anyhow::Result<usize> {
+        self.rtp.clear();
+        wait_for(description, || {
+            let samples = self.rtp.samples(G711Law::Mu, TONE_SAMPLES)?;
+            tones.iter().position(|hz| test_tones::amplitude(&samples, *hz) > TONE_MIN)
+        })
+    }
+
     /// Waits until this tone has been absent for half a second.
     pub fn wait_for_tone_end(&self, description: &str, hz: f64) -> anyhow::Result<()> {
         let mut heard = Instant::now();

@@ -298,7 +298,7 @@ impl LegReconciler {
                     if announcement.report_end && announcement.record.is_none() {
                         // The report follows any earlier DTMF digits, which tells the cluster that
                         // it has received them all.
-                        self.on_announcement_ended(key, announcement.number);
+                        self.on_announcement_ended(key, announcement.number, false);
                     }
                 }
                 self.start_bot(key);

@@ -50,10 +50,37 @@ impl LegEndReport {
 
 impl LegReconciler {
     /// Reports to the cluster that an announcement has finished playing on a leg.
-    pub(super) fn on_announcement_ended(&mut self, key: MediaLegId, number: u32) {
+    pub(super) fn on_announcement_ended(
+        &mut self,
+        key: MediaLegId,
+        number: u32,
+        is_incomplete: bool,
+    ) {
+        let is_incomplete =
+            is_incomplete && Feature::MissingAudioReports.is_enabled(self.view.cluster_version);
+        self.report_announcement(
+            key,
+            v1::EndAnnouncement { number, is_incomplete, ..Default::default() },
+        );
+    }
+
+    /// Tells the cluster that a customer has not heard the recording announcement.
+    pub(super) fn report_missing_notice(&mut self, key: MediaLegId) {
+        if Feature::MissingAudioReports.is_enabled(self.view.cluster_version) {
+            let end = v1::EndAnnouncement {
+                is_incomplete: true,
+                is_recording_notice: true,
+                ..Default::default()
+            };
+            self.report_announcement(key, end);
+        }
+    }
+
+    fn report_announcement(&mut self, key: MediaLegId, end: v1::EndAnnouncement) {
         let Some(leg) = self.legs.get(&key).filter(|leg| leg.is_active()) else { return };
-        let (tenant, owner_epoch) = (leg.tenant, leg.owner_epoch);
-        let end = v1::EndAnnouncement { call: key.call, leg: key.leg, tenure: owner_epoch, number };
+        let tenant = leg.tenant;
+        let end =
+            v1::EndAnnouncement { call: key.call, leg: key.leg, tenure: leg.owner_epoch, ..end };
         // Send this report with low urgency, so that it can be batched with other commands. The
         // next announcement then starts slightly later, which the caller hears as a natural pause.
         self.submit(tenant, Kind::EndSpeech(end), CommandUrgency::Deferred, None);

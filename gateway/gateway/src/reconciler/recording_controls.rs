@@ -147,6 +147,9 @@ impl LegReconciler {
             return;
         }
         self.media.play(key, &parts);
+        if parts.iter().any(|part| !self.config.prompts.can_play(part)) {
+            self.report_missing_notice(key);
+        }
     }
 
     /// Adds a key press to an agent's star code. Returns true if the key must not be reported. That

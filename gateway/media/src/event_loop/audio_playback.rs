@@ -65,8 +65,8 @@ impl MediaEventLoop {
                 .get(leg as usize)
                 .and_then(|slot| slot.open_leg.as_ref())
                 .map(|open_leg| open_leg.leg.key);
-            if let (Some(key), Some(number)) = (key, number) {
-                self.emit_event(MediaEvent::AnnouncementFinished { key, number });
+            if let (Some(key), Some((number, is_incomplete))) = (key, number) {
+                self.emit_event(MediaEvent::AnnouncementFinished { key, number, is_incomplete });
             }
         }
     }

@@ -119,13 +119,13 @@ fn pending_prompt_is_awaited_and_then_skipped() {
     );
     assert_eq!(
         next_event(&mut events),
-        MediaEvent::AnnouncementFinished { key: key(1), number: 1 }
+        MediaEvent::AnnouncementFinished { key: key(1), number: 1, is_incomplete: false }
     );
     plane.announce(key(1), 2, &parts(&["hello", "name"]), true);
     assert_eq!(receive_announcement(&phone, 2), expected_octets[..2]);
     assert_eq!(
         next_event(&mut events),
-        MediaEvent::AnnouncementFinished { key: key(1), number: 2 },
+        MediaEvent::AnnouncementFinished { key: key(1), number: 2, is_incomplete: false },
         "the announcement finishes even if the skipped prompt is its last"
     );
     assert_eq!(plane.count(MediaCounter::PromptsMissing), 2);

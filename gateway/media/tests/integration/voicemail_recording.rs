@@ -29,7 +29,7 @@ fn only_the_caller_is_recorded_after_the_beep() {
     caller.send_audio(port, &[2; 160]);
     assert_eq!(
         next_event(&mut events),
-        MediaEvent::AnnouncementFinished { key: key(1), number: 1 }
+        MediaEvent::AnnouncementFinished { key: key(1), number: 1, is_incomplete: false }
     );
     assert!(chunks.try_recv().is_err(), "nothing is recorded during the announcement");
     caller.send_audio(port, &[3; 160]);

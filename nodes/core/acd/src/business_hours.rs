@@ -53,6 +53,8 @@ type MonthDay = (u32, u32);
 pub struct OpeningHours {
     /// The end of a manual closure, which overrides all hours, or 0 if there is none.
     pub(crate) closed_until: Timestamp,
+    /// True if a yearly half day also opens a day that is otherwise closed, as before cluster version 16.
+    pub(crate) opens_half_days: bool,
     zone: Option<Arc<Zone>>,
     week: WeeklyHours,
     /// The schedule's own special dates, followed by those of each calendar.
@@ -78,6 +80,7 @@ impl OpeningHours {
         };
         OpeningHours {
             closed_until: 0,
+            opens_half_days: false,
             zone,
             week: week(&schedule.hours),
             dates: std::iter::once(schedule.dates.as_slice())
@@ -177,16 +180,25 @@ impl OpeningHours {
     }
 
     fn periods_of(&self, day: i64) -> &OpenPeriods {
-        if let Some(spans) = self.dates.iter().find_map(|dates| dates.periods_of(day)) {
-            return spans;
-        }
         let (_, month, date) = civil_date(day);
         let in_season = |(from, to, _): &&(MonthDay, MonthDay, WeeklyHours)| {
             is_within((month, date), *from, *to)
         };
         let week = self.seasons.iter().find(in_season).map_or(&self.week, |(.., week)| week);
         // 1970-01-01 was a Thursday.
-        &week[(day + 3).rem_euclid(7) as usize]
+        let regular = &week[(day + 3).rem_euclid(7) as usize];
+        let Some((special, is_yearly)) = self.dates.iter().find_map(|dates| dates.entry_of(day))
+        else {
+            return regular;
+        };
+
+        // A half day on 24 December must not open the centre when that is a Sunday.
+        let minutes =
+            |periods: &OpenPeriods| periods.iter().map(|(from, to)| to - from).sum::<u32>();
+        let is_half_day = || week.iter().any(|usual| minutes(usual) > minutes(special));
+        let stays_closed =
+            is_yearly && regular.is_empty() && !self.opens_half_days && is_half_day();
+        if stays_closed { regular } else { special }
     }
 }
 
@@ -226,6 +238,27 @@ pub(crate) fn in_local_time(
     // that estimate.
     let near = local - offset(zone, instant);
     milliseconds(local - offset(zone, near))
+}
+
+/// Returns the instant of a local time as `core_types::parse_callback_time` reads it. Without a date, that is the
+/// next such time. Returns `None` for a date that does not exist, or is not within a year.
+pub(crate) fn local_instant(
+    zone: Option<&Zone>,
+    now: Timestamp,
+    (date, hour, minute): (Option<(u32, u32, u32)>, u32, u32),
+) -> Option<Timestamp> {
+    let today = (seconds(now) + offset(zone, seconds(now))).div_euclid(DAY_SECONDS);
+    let on = |day: i64| {
+        let noon = milliseconds(day_start(zone, day) + DAY_SECONDS / 2);
+        in_local_time(zone, noon, hour, minute)
+    };
+    match date {
+        Some((year, month, date)) => {
+            let mut days = today - 366..=today + 366;
+            days.find(|day| civil_date(*day) == (year.into(), month, date)).map(on)
+        }
+        None => [today, today + 1].into_iter().map(on).find(|at| *at + 60_000 > now),
+    }
 }
 
 /// Returns the zone's UTC offset in seconds at an instant in Unix seconds.

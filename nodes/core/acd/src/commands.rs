@@ -97,6 +97,7 @@ pub(crate) const fn allows_anonymous_sender(command: &Kind) -> bool {
             | Kind::ChangeDocuments(_)
             | Kind::ApplyConversationUpdates(_)
             | Kind::UpdateTextPresence(_)
+            | Kind::AdvanceTextFlows(_)
             | Kind::LoseGateway(_)
             | Kind::AdvanceClock(_)
             | Kind::TakeLead(_)

@@ -306,6 +306,19 @@ fn update_schedules(cx: &mut Context, change: &ConfigChange) -> BTreeSet<String>
     if !["Schedule", "Zone", "Calendar"].into_iter().any(|kind| change.affects_kind(kind)) {
         return BTreeSet::new();
     }
+    compile_schedules(cx)
+}
+
+/// Applies the rules of a new cluster version to the opening hours.
+pub(crate) fn reload_schedules(cx: &mut Context) {
+    let changed = compile_schedules(cx);
+    let nothing = ConfigChange::new(Documents::new(), BTreeSet::new(), false, &cx.documents);
+    for queue in update_queues(cx, &nothing, &changed) {
+        queues::defer_callbacks(cx, queue);
+    }
+}
+
+fn compile_schedules(cx: &mut Context) -> BTreeSet<String> {
     let zones = cx.documents_of("Zone").filter_map(config_document::zone);
     let zones: BTreeMap<&str, Arc<config_document::Zone>> =
         zones.map(|zone| (zone.name.as_str(), Arc::new(zone.clone()))).collect();
@@ -313,7 +326,9 @@ fn update_schedules(cx: &mut Context, change: &ConfigChange) -> BTreeSet<String>
     let opening_hours: BTreeMap<String, OpeningHours> = schedules
         .map(|schedule| {
             let zone = zones.get(schedule.zone.as_str()).cloned();
-            (schedule.name.clone(), OpeningHours::new(schedule, calendars_of(cx, schedule), zone))
+            let mut hours = OpeningHours::new(schedule, calendars_of(cx, schedule), zone);
+            hours.opens_half_days = !Feature::YearlyHalfDays.is_enabled(cx.cluster_version);
+            (schedule.name.clone(), hours)
         })
         .collect();
     cx.schedules.replace_all(opening_hours)

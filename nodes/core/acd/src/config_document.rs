@@ -19,18 +19,19 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use core_types::v1::{Campaign, Destination, Flow, Inbox, Site, Table, flow_step};
+use core_types::v1::{Campaign, Destination, Flow, Inbox, Prompt, Site, Switch, Table, flow_step};
 use core_types::{Fields, Value};
 
 /// The kinds of configuration document that the ACD state machine uses, in the order in which they
 /// are applied.
-const KINDS: [&str; 18] = [
+const KINDS: [&str; 19] = [
     "Skill",
     "Zone",
     "Calendar",
     "Schedule",
     "Centre",
     "Table",
+    "Switch",
     "Caller",
     "Queue",
     "Agent",
@@ -90,7 +91,7 @@ macro_rules! of_kind {
 of_kind!(
     skill Skill, zone Zone, schedule Schedule, centre Centre, caller Caller, queue Queue, agent Agent,
     forwarding Forwarding, number Number, flow Flow, campaign Campaign, inbox Inbox,
-    site Site, destination Destination, table Table
+    site Site, destination Destination, table Table, switch Switch, prompt Prompt
 );
 
 /// Unwraps an optional protobuf action to the variant of its `oneof` field.

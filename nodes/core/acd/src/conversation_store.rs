@@ -13,7 +13,7 @@ use crate::deterministic_hashers::BuildCallIdHasher;
 use crate::invariants::ensure;
 use crate::slab_table::{AgentKey, ConversationKey, QueueKey, SlabTable};
 use crate::{Name, Timestamp};
-pub(crate) use conversation::{Contact, OpenConversation, RoutingState};
+pub(crate) use conversation::{Contact, OpenConversation, RoutingState, RuleState};
 
 /// The states of an open conversation.
 pub(crate) const OPEN_STATES: [ConversationState; 5] = [
@@ -52,6 +52,8 @@ struct Indexes {
     undecided: BTreeMap<QueueKey, u64>,
     /// The number of visits in progress, by queue, the start of their interval, and whether they are overdue.
     waiting_visits: BTreeMap<(QueueKey, Timestamp, bool), u64>,
+    /// The conversations whose flows wait for the leader.
+    due_flows: ConversationList,
 }
 
 /// The fields of a conversation that decide its place in the indexes.
@@ -63,6 +65,7 @@ struct IndexEntry {
     agent: Option<Name>,
     is_undecided: bool,
     is_visiting: bool,
+    is_flow_due: bool,
 }
 
 impl ConversationStore {
@@ -141,6 +144,11 @@ impl ConversationStore {
         self.indexes.by_agent.get(&(agent.clone(), state))
     }
 
+    /// Returns the conversations whose flows wait for the leader, oldest first.
+    pub(crate) fn due_flows(&self) -> impl Iterator<Item = &OpenConversation> {
+        self.indexes.due_flows.iter().map(|(_, key)| &self.rows[*key])
+    }
+
     /// Returns the number of a queue's conversations that agents handle.
     pub(crate) fn active_count(&self, queue: QueueKey) -> u32 {
         self.of_queue(queue, ConversationState::Active).map_or(0, |list| list.len() as u32)
@@ -210,6 +218,7 @@ impl IndexEntry {
             agent: row.agent.clone(),
             is_undecided: row.overdue_at.is_some(),
             is_visiting: row.state.is_in_queue() && !row.is_return,
+            is_flow_due: row.is_flow_due(),
         }
     }
 
@@ -230,6 +239,9 @@ impl Indexes {
     }
 
     fn add(&mut self, key: ConversationKey, entry: IndexEntry) {
+        if entry.is_flow_due {
+            self.due_flows.insert((entry.since, key));
+        }
         if let Some(visit) = entry.visit_key() {
             *self.waiting_visits.entry(visit).or_default() += 1;
         }
@@ -244,6 +256,7 @@ impl Indexes {
     }
 
     fn remove(&mut self, key: ConversationKey, entry: IndexEntry) {
+        self.due_flows.remove(&(entry.since, key));
         if let Some(visit) = entry.visit_key() {
             uncount(&mut self.waiting_visits, &visit);
         }

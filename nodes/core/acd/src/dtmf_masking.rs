@@ -22,8 +22,8 @@ use core_types::v1::{
 
 use crate::call_control::{self, DtmfUnmaskRequest};
 use crate::call_store::CallState;
+use crate::conditions::matches_pattern;
 use crate::dtmf_rules::{FIRST_PLACEHOLDER, has_placeholders, position};
-use crate::queues::matches_pattern;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, ivr};
 

@@ -4,6 +4,7 @@
 //! Each call stores its position in a [`FlowExecution`], and [`IvrStore`] holds the state that
 //! calls share. `dtmf_masking.rs` explains how secret DTMF digits are kept out of the Raft log.
 
+mod callback_steps;
 mod computed_steps;
 mod dtmf_failover;
 mod dtmf_input;
@@ -12,6 +13,7 @@ mod flow_steps;
 mod http_lookups;
 mod ivr_hooks;
 mod ivr_store;
+mod missing_audio;
 mod prompt_playback;
 pub(crate) mod secret_dtmf_input;
 mod slot_input;
@@ -26,11 +28,13 @@ mod sub_flows;
 mod type_ahead;
 mod voice_bots;
 
+pub(crate) use computed_steps::{split_branch, with_results};
 pub(crate) use dtmf_failover::expect_stray_digits;
 pub use flow_steps::RECORDED_STEPS_MAX;
 pub(crate) use http_lookups::{handle_lookup_response, pending_lookups, set_caller_name};
 pub(crate) use ivr_hooks::{HasIvr, IvrHooks};
 pub(crate) use ivr_store::IvrStore;
+pub(crate) use missing_audio::{note_missing_audio, prompt_failed, withhold_recording};
 pub(crate) use prompt_playback::{await_digit, await_prompt_end, await_stage, current_flow_prompt};
 pub(crate) use secret_dtmf_input::{
     accepts_masked_digits, has_secret_question, is_recording_paused, lookup_uses_variable,
@@ -38,6 +42,7 @@ pub(crate) use secret_dtmf_input::{
 };
 pub use speech_grammar::question_grammar;
 pub(crate) use speech_input::{check_speech_input, recognition_order, report_speech};
+pub(crate) use spoken_variables::fill_text;
 pub(crate) use type_ahead::{
     KeyTiming, TYPE_AHEAD_END, note_key_held, note_key_press, take_terminator,
 };

@@ -17,7 +17,7 @@
 //! | Wiring | `parts` |
 //! | Parts | `alerts`, `call_recording`, `monitoring`, `campaigns`, `voicemail`, `gateway_handover`, `ivr` |
 //! | Calls and routing | `queues`, `conversations`, `calls`, `waiting_calls`, `agents`, `statistics`, `wait_accuracy` |
-//! | One call | `call_timeline`, `figures`, `announcements`, `call_legs`, `call_timers`, `caller_details` |
+//! | One call | `conditions`, `call_timeline`, `figures`, `announcements`, `call_legs`, `call_timers`, `caller_details` |
 //! | Shared state | `context`, `caller_id_lookup`, `gateway_store`, `call_store`, `conversation_store`, `router_state` |
 //! | Basics | all others, such as `commands`, `config_document`, `dtmf_rules` and `timer_queue` |
 //!
@@ -67,6 +67,7 @@ mod calls;
 mod campaigns;
 mod command_deduplication;
 mod commands;
+mod conditions;
 mod config_changes;
 mod config_document;
 mod context;
@@ -129,6 +130,7 @@ pub use config_document::{
 };
 pub use dtmf_masking::SecretDtmfStore;
 pub use dtmf_rules::has_placeholders;
+pub use expressions::MessageFacts;
 pub use ivr::{RECORDED_STEPS_MAX, question_grammar};
 pub use snapshot_encoding::TenantRestoreError;
 pub use state_machine_output::{
@@ -138,6 +140,7 @@ pub use state_machine_output::{
 pub use tenant_limits::{TenantLimits, email_backoff_ms};
 pub use tenant_state_machine::Tenant;
 pub use tenant_views::flow_progress::{FlowProgress, FlowWait};
+pub use tenant_views::text_flows::{DueFlow, FlowMessage, TextFlowInput, TextFlowRun};
 pub use voicemail::voicemail_emails::sanitise_email_error;
 
 /// Call statistics are stored directly in these protobuf counter types, so reporting them needs no

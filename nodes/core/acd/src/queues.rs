@@ -30,8 +30,8 @@ pub(crate) use call_queueing::{
 };
 pub(crate) use callbacks::{
     abort_callback_attempt, begin_callback, callback_answered, callback_missed, cancel_callback,
-    check_new_callback, enqueue_new_callback, expire_callback, refund_callback_attempt,
-    request_callback, restore_callback,
+    check_new_callback, enqueue_new_callback, expire_callback, has_scheduled_callbacks,
+    refund_callback_attempt, request_callback, restore_callback, schedule_callback,
 };
 pub(crate) use expression_facts::evaluate;
 pub(crate) use manual_closing::{close_by_code, close_queue, close_schedule};
@@ -43,8 +43,7 @@ pub(crate) use routing_actions::{
     RoutingActionContext, execute_action, queue_option, run_overflow_step,
 };
 pub(crate) use routing_conditions::{
-    check_step_condition, condition_holds, first_matching_rule, matches_pattern,
-    step_condition_holds,
+    check_step_condition, condition_holds, first_matching_rule, step_condition_holds,
 };
 pub(crate) use wait_estimate::{estimate_new_call, estimate_queued_call};
 pub(crate) use warm_transfers::consult_queue;

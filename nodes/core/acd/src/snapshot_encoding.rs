@@ -212,6 +212,7 @@ conversions! {
     Campaign, CallVariable, RecordingRecord, RecordingSpan => Self: Clone::clone, |saved| saved;
     CallPart, CallSegment, DispositionRecord, LegRecordingControl => Self: Clone::clone, |saved| saved;
     Visit, Work, WaitAccuracy, crate::LegMediaQuality => Self: Clone::clone, |saved| saved;
+    core_types::v1::TextFlowState => Self: Clone::clone, |saved| saved;
     u8, u16 => u32: |number| u32::from(*number), |saved| saved as Self;
     AgentKey, CallKey, GatewayKey, QueueKey => u32: |key| key.slot(), SlabKey::from_slot;
     Name => String: |name| String::from(&**name), Into::into;

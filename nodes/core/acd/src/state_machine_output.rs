@@ -1,6 +1,8 @@
 //! The outputs of the ACD state machine: instructions for gateways, CDRs and events, and requests
 //! to external services.
 
+use std::collections::BTreeSet;
+
 pub use core_types::v1::{
     AgentRecord, CallRecord, DecisionRecord, ExternalServiceRequest, MediaQualityRecord, Order,
     Record, order::LegInstruction, record::Kind as RecordKind,
@@ -22,6 +24,8 @@ pub struct StateMachineOutput {
     pub requests: Vec<ExternalServiceRequest>,
     /// The IVR steps that could not read a variable aloud, for the Raft leader's node to log.
     pub speech_errors: Vec<SpeechError>,
+    /// If a test sets this, it collects the flow and the index of each IVR step that runs.
+    pub executed_steps: Option<BTreeSet<(String, u32)>>,
 }
 
 /// An IVR step that took its fallback because it could not read a variable aloud.

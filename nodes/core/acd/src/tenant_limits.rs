@@ -37,6 +37,10 @@ pub const NO_ANSWER_SECONDS_DEFAULT: u32 = 15;
 /// How often, in seconds, a queue re-evaluates a rule whose condition is not yet true. This applies
 /// to overflow rules and to rules that remove waiting callers.
 pub const CONDITION_RECHECK_SECONDS: u32 = 5;
+/// How far ahead a callback can be scheduled.
+pub const CALLBACK_AHEAD_MS_MAX: u64 = 30 * 24 * 3_600_000;
+/// How long a conversation waits for the leader to run its flow, before it goes to its inbox's queue.
+pub const TEXT_FLOW_TIMEOUT_MS: u64 = 300_000;
 /// The time in seconds that a rejected caller has to hear the final prompt.
 pub const FINAL_PROMPT_SECONDS: u32 = 10;
 /// The number of calls that a queue must have handled before it estimates wait times.

@@ -189,7 +189,11 @@ impl Tenant {
         if has_figures(version) && !has_figures(self.cx.cluster_version) {
             crate::statistics::begin_figures(&mut self.cx);
         }
+        let had_half_days = Feature::YearlyHalfDays.is_enabled(self.cx.cluster_version);
         self.cx.set_cluster_version(version);
+        if Feature::YearlyHalfDays.is_enabled(version) && !had_half_days {
+            crate::config_changes::reload_schedules(&mut self.cx);
+        }
         if self.cx.has_recording_safeguards() && !had_safeguards {
             call_recording::mark_all_for_recording_update(&mut self.cx);
         }

@@ -10,6 +10,8 @@ pub(crate) mod flow_progress;
 mod interval_queries;
 mod part_queries;
 mod schedule_status;
+pub mod text_flows;
+mod waiting_reasons;
 mod waiting_visits;
 
 pub use crate::state_machine_output::id_to_hex;

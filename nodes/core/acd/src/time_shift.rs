@@ -88,7 +88,7 @@ macro_rules! without_times {
 without_times!(bool, u8, u32, u64, i32, i64, String, VoiceBotStream);
 without_times!(v1::Campaign, v1::Document, v1::Flow, v1::Mailbox, v1::Question, v1::RequiredSkill);
 without_times!(v1::CallVariable, v1::LegRecordingControl, v1::WaitAccuracy);
-without_times!(v1::Visit, v1::VisitCounts, v1::WorkCounts);
+without_times!(v1::Visit, v1::VisitCounts, v1::WorkCounts, v1::TextFlowState);
 // These times come from a gateway's clock.
 without_times!(v1::LegMediaQuality);
 // A repair ends the recordings in progress, and forgets the jump.

@@ -37,6 +37,9 @@ pub(crate) fn item_state(call: &Call) -> Option<ItemState> {
     let callback = call.active_queue_entry()?.callback.as_deref();
     let is_deferred = callback.is_some_and(|request| request.deferred_until.is_some());
     Some(match call.state {
+        CallState::Waiting if callback.is_some_and(|it| it.scheduled_for.is_some()) => {
+            ItemState::Scheduled
+        }
         CallState::Waiting if call.orphaned_since.is_some() => ItemState::Held,
         CallState::Waiting if is_deferred => ItemState::Deferred,
         CallState::Waiting => ItemState::Waiting,
@@ -50,6 +53,7 @@ pub(crate) fn item_state(call: &Call) -> Option<ItemState> {
 pub(crate) fn enqueue(cx: &mut Context, key: CallKey) {
     debug_assert!(cx.calls[key].state == CallState::Waiting, "only a waiting call is routable");
     defer_callback_if_closed(cx, key);
+    begin_wait_of_callback(cx, key);
 
     let state = item_state(&cx.calls[key]).expect("a waiting call has a queue entry");
     cx.router.enqueue(key, cx.calls.queue_entry(key).item.clone(), state);
@@ -97,6 +101,17 @@ pub(crate) fn withdraw_offer(cx: &mut Context, key: CallKey, release: ReleaseRea
     }
     for agent in agents {
         agents::unassign_call(cx, agent, key, reason);
+    }
+}
+
+/// Lets a scheduled callback that is due begin its wait. It keeps the position of its request.
+fn begin_wait_of_callback(cx: &mut Context, key: CallKey) {
+    let request = cx.calls.queue_entry(key).callback.as_deref();
+    if request.is_some_and(|it| it.scheduled_for.is_some() && it.deferred_until.is_none()) {
+        cx.router.dequeue(key);
+        let entry = cx.calls.dequeued_entry_mut(key, &cx.router);
+        entry.item.joined_at = cx.now;
+        entry.callback.iter_mut().for_each(|request| request.scheduled_for = None);
     }
 }
 

@@ -102,7 +102,10 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
             let indexed = queue.by_join_time.len();
             ensure!(indexed == queue.queued_count(), "queue {name}: the join time index is wrong");
 
-            listed.extend(queue.held.iter().map(|(sort_key, item)| (key, None, *sort_key, *item)));
+            let first = listed.len();
+            let unroutable = queue.held.iter().chain(&queue.scheduled);
+            listed.extend(unroutable.map(|(sort_key, item)| (key, None, *sort_key, *item)));
+            listed[first..].sort_unstable();
             for (list_key, list) in &queue.waiting_lists {
                 listed.extend(list.iter().map(|(at, item)| (key, Some(*list_key), at, item)));
                 if let WaitingListKey::Preferred(agent) = list_key {

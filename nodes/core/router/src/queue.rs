@@ -57,6 +57,8 @@ pub struct Queue<Q> {
     /// The items that keep their position but are not routable, for example because they are
     /// offered.
     pub(crate) held: BTreeMap<QueueSortKey, ItemKey>,
+    /// The items whose wait has not begun.
+    pub(crate) scheduled: BTreeMap<QueueSortKey, ItemKey>,
     /// All items by the time at which they joined. The waiting lists cannot tell which has waited
     /// longest, because they are sorted by priority and boost.
     pub(crate) by_join_time: BTreeSet<(Timestamp, ItemKey)>,
@@ -86,6 +88,7 @@ impl<Q> Queue<Q> {
             config,
             waiting_lists: BTreeMap::new(),
             held: BTreeMap::new(),
+            scheduled: BTreeMap::new(),
             by_join_time: BTreeSet::new(),
             pools: status.pools.iter().map(pool).collect(),
             members: Vec::new(),
@@ -161,10 +164,11 @@ impl<Q> Queue<Q> {
         self.waiting_lists.values().flat_map(WaitingList::iter).chain(held)
     }
 
-    /// Returns all queued items by position.
+    /// Returns all queued items by position, followed by the scheduled ones.
     pub fn items_in_order(&self) -> Vec<(QueueSortKey, ItemKey)> {
         let mut items: Vec<_> = self.items().collect();
         items.sort_unstable();
+        items.extend(self.scheduled.iter().map(|(sort_key, item)| (*sort_key, *item)));
         items
     }
 

@@ -91,6 +91,8 @@ pub enum ItemState {
     /// The client has postponed the item, so agents do not find it. A distribution that was
     /// already due for the item still takes place.
     Deferred,
+    /// The item's wait has not begun, so it does not count as queued.
+    Scheduled,
     /// An external routing service is choosing an agent.
     AwaitingDecision,
     /// The item is offered to agents, or the client cannot deliver it at the moment.
@@ -209,6 +211,10 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         for queue in item.queues() {
             let Some(queue) = self.queues.rows.get_mut(queue) else { continue };
             debug_assert_eq!(queue.channel, key.channel(), "a queue serves one channel");
+            if state == ItemState::Scheduled {
+                queue.scheduled.insert(item.sort_key, key);
+                continue;
+            }
             queue.by_join_time.insert((item.joined_at, key));
             if state == ItemState::Waiting {
                 let list = queue.waiting_lists.entry(item.waiting_list_key()).or_default();
@@ -258,6 +264,10 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
 
         for queue_key in item.queues() {
             let Some(queue) = self.queues.rows.get_mut(queue_key) else { continue };
+            if queued.state == ItemState::Scheduled {
+                queue.scheduled.remove(&item.sort_key);
+                continue;
+            }
             queue.by_join_time.remove(&(item.joined_at, key));
             if queued.state != ItemState::Waiting {
                 let removed = queue.held.remove(&item.sort_key);

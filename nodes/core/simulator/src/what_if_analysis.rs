@@ -19,7 +19,9 @@ mod what_if_runner;
 
 /// Re-exports of the `acd` types in this module's interface, so that callers need not depend on
 /// `acd`.
-pub use acd::{CallOutcome, CommandRejection, Document, FlowProgress, FlowWait, question_grammar};
+pub use acd::{
+    CallOutcome, CommandRejection, Document, FlowProgress, FlowWait, MessageFacts, question_grammar,
+};
 pub use caller_patience::kaplan_meier;
 pub use cdr_replay::{
     CdrReplayPlan, REDIAL_WINDOW_MS, RecordedAgentStateChange, ReplayCallRecord, from_all_records,
@@ -27,8 +29,9 @@ pub use cdr_replay::{
 };
 pub use conversation_replay::{ReplayConversationRecord, ReplaySegment};
 pub use ivr_flow_simulation::{
-    IvrTestCall, IvrTraceEntry, IvrTraceEvent, IvrWalk, SENTENCE_CHARS_MAX, add_test_number,
-    match_by_phrases, simulate_flow, walk_flow,
+    FlowTest, FlowTestResult, IvrTestCall, IvrTraceEntry, IvrTraceEvent, IvrWalk, QueueStaffing,
+    SENTENCE_CHARS_MAX, TestInput, TestStart, add_test_number, match_by_phrases, run_flow_test,
+    simulate_flow, walk_flow,
 };
 pub use report_comparison::{ReportComparisonRow, ReportComparisonTable, compare};
 pub use service_level_thresholds::ServiceLevelThresholds;

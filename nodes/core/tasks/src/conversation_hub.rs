@@ -7,6 +7,7 @@
 //!   that has been stored, also by mailboxes and SMS sessions.
 //! - `long_polls` answers readers from the `message_cache`, and wakes them through `watchers`.
 //! - `presence` tells the shard whose browsers have come or gone.
+//! - `text_flows` runs the inboxes' flows.
 //! - `message_store` runs the workers' tasks, for the hub and for the services.
 
 mod group_commit;
@@ -16,6 +17,7 @@ mod message_store;
 mod pending_messages;
 mod presence;
 mod tenant_hub;
+mod text_flows;
 mod watchers;
 
 use std::{

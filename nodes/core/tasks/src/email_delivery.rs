@@ -1,10 +1,11 @@
-//! Sends voicemails by e-mail, through workers, for the shards that this node leads. Each result is
+//! Sends voicemails by e-mail or to an inbox, through workers, for the shards that this node leads. Each result is
 //! reported to the tenant's state machine, which schedules the retries.
 
 mod alert_emails;
 mod report_lists;
 mod report_rows;
 mod scheduled_reports;
+mod voicemail_inboxes;
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,6 +27,7 @@ use tokio::{
     time::{Instant, timeout, timeout_at},
 };
 
+use crate::conversation_hub::ConversationHubs;
 use crate::transcription::{TranscriptionTasks, VoicemailText, VoicemailTexts};
 
 pub(crate) use self::alert_emails::AlertMailer;
@@ -101,6 +103,7 @@ pub(crate) struct VoicemailMailer {
 pub(crate) struct VoicemailSender {
     pub(crate) dispatcher: TaskDispatcher,
     pub(crate) audio_store: AudioStore,
+    pub(crate) hubs: ConversationHubs,
     pub(crate) permits: EmailPermits,
     pub(crate) metrics: EmailMetrics,
 }
@@ -140,7 +143,8 @@ impl VoicemailSender {
         let Ok(Some(_permit)) = timeout_at(until, self.permits.acquire(tenant)).await else {
             return;
         };
-        let sent = timeout_at(until, Box::pin(self.attempt(request, mail, text, until))).await;
+        let sent =
+            timeout_at(until, Box::pin(self.attempt(tenant, request, mail, text, until))).await;
         let sent = sent.unwrap_or(Err(WorkerTaskError::TimedOut));
         if let Err(error) = &sent {
             error.record_in(&Span::current());
@@ -184,12 +188,15 @@ impl VoicemailSender {
 
     async fn attempt(
         &self,
+        tenant: u32,
         request: &ExternalServiceRequest,
         mail: &VoicemailEmailOrder,
         text: &VoicemailText,
         until: Instant,
     ) -> Result<(), WorkerTaskError> {
-        self.dispatcher.check(WorkerCapability::Smtp, TaskPriority::Background)?;
+        if mail.inbox.is_empty() {
+            self.dispatcher.check(WorkerCapability::Smtp, TaskPriority::Background)?;
+        }
         let recording = self.audio_store.concatenate(&mail.sounds).await;
         let recording = recording.ok_or_else(|| {
             WorkerTaskError::Temporary(
@@ -199,6 +206,17 @@ impl VoicemailSender {
         let (dispatcher, audio_store) = (self.dispatcher.clone(), self.audio_store.clone());
         let transcript =
             text.wait(&TranscriptionTasks { dispatcher, audio_store }, mail, &recording).await;
+        if !mail.inbox.is_empty() {
+            return voicemail_inboxes::deliver(
+                &self.hubs,
+                tenant,
+                (request, mail),
+                recording,
+                transcript,
+            )
+            .await;
+        }
+
         let task = VoicemailEmail(VoicemailEmailTask {
             call: request.call,
             queue: request.queue.clone(),

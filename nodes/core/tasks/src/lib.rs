@@ -73,8 +73,6 @@ impl FeatureTasks {
         spawn_database_tasks(config, context, tasks);
         spawn_job_coordinator(config, context, tasks);
         tasks.spawn_on(directory_gauges::run(shards.clone(), metrics.history.clone()), io_runtime);
-        let email_permits = EmailPermits::default();
-        spawn_lookups_and_emails(config, context, external_requests, &email_permits, tasks);
 
         let synthesiser = PromptSynthesiser {
             dispatcher: dispatcher.clone(),
@@ -92,6 +90,15 @@ impl FeatureTasks {
         );
         tasks.spawn(conversations.clone().run());
 
+        let email_permits = EmailPermits::default();
+        spawn_lookups_and_emails(
+            config,
+            context,
+            external_requests,
+            &email_permits,
+            &conversations,
+            tasks,
+        );
         Self { conversations, email_permits }
     }
 
@@ -165,6 +172,7 @@ fn spawn_lookups_and_emails(
     context: &NodeContext,
     requests: mpsc::Receiver<(u32, ExternalServiceRequest)>,
     permits: &EmailPermits,
+    hubs: &ConversationHubs,
     tasks: &mut JoinSet<()>,
 ) {
     let NodeContext { shards, dispatcher, audio_store, metrics, io_runtime, .. } = context;
@@ -187,6 +195,7 @@ fn spawn_lookups_and_emails(
     let mailer = VoicemailMailer::new(VoicemailSender {
         dispatcher: dispatcher.clone(),
         audio_store: audio_store.clone(),
+        hubs: hubs.clone(),
         permits: permits.clone(),
         metrics: metrics.emails.clone(),
     });

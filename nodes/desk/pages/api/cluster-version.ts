@@ -54,3 +54,23 @@ export function hasVisitsAndWork(session: Session): boolean {
 export function hasExpressions(session: Session): boolean {
   return session.cluster_version >= 16;
 }
+
+/** Returns whether the cluster has emergency switches, which need cluster version 16. */
+export function hasSwitches(session: Session): boolean {
+  return session.cluster_version >= 16;
+}
+
+/** Returns whether flows, entry rules and overflow rules serve chat, SMS and e-mail, which needs cluster version 16. */
+export function hasTextRouting(session: Session): boolean {
+  return session.cluster_version >= 16;
+}
+
+/** Returns whether a language can have a region or three letters, which needs cluster version 16. */
+export function hasLanguageTags(session: Session): boolean {
+  return session.cluster_version >= 16;
+}
+
+/** Returns whether a date can be a weekday of a month, such as the fourth Thursday of November. That needs cluster version 16. */
+export function hasWeekdayDates(session: Session): boolean {
+  return session.cluster_version >= 16;
+}

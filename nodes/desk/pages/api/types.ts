@@ -42,6 +42,8 @@ export interface Methods {
   'Alerts/ListAlerts': [ListAlertsRequest, AlertList];
   'Alerts/GetAlertSettings': [GetAlertSettingsRequest, AlertSettingsReply];
   'Alerts/SetAlertSettings': [SetAlertSettingsRequest, AlertSettingsReply];
+  'Switches/ListSwitches': [ListSwitchesRequest, SwitchList];
+  'Switches/SetSwitch': [SetSwitchRequest, SwitchInfo];
   'AuditLog/ListAuditEntries': [ListAuditEntriesRequest, AuditEntryList];
   'AuditLog/ListStoredAuditRecords': [ListStoredAuditRecordsRequest, StoredAuditRecordList];
   'Calls/PlaceCall': [PlaceCallRequest, PlacedCall];
@@ -321,6 +323,7 @@ export interface Action {
   call?: string;
   return_to_flow?: boolean;
   computed?: ComputedTarget;
+  scheduled_callback?: ScheduledCallback;
 }
 
 export interface ActiveAlert {
@@ -400,6 +403,10 @@ export interface AdherenceRow {
 }
 
 export type AdvanceClock = { [key: string]: never };
+
+export interface AdvanceTextFlows {
+  flows: TextFlowAdvance[];
+}
 
 export interface Agent {
   name: string;
@@ -694,6 +701,7 @@ export type AttemptStage = 'ATTEMPT_STAGE_UNSPECIFIED' | 'ATTEMPT_STAGE_ACCEPTED
 export interface AudioFileChunk {
   data: string;
   extension: string;
+  is_exported: boolean;
 }
 
 export interface Audit {
@@ -831,6 +839,7 @@ export interface CallExplanation {
   info?: CallInfo;
   records: Record[];
   conversation?: LiveConversation;
+  waiting_reason: string;
 }
 
 export interface CallInfo {
@@ -1422,6 +1431,7 @@ export interface ChatMessage {
   sent_ms: number;
   text: string;
   attachments: ChatAttachment[];
+  buttons: string[];
 }
 
 export interface ChatReceipt {
@@ -1595,6 +1605,7 @@ export interface Command {
   report_dropped_headers?: ReportDroppedHeaders;
   report_leg_quality?: ReportLegQuality;
   update_text_presence?: UpdateTextPresence;
+  advance_text_flows?: AdvanceTextFlows;
 }
 
 export interface CommandCompleted {
@@ -1628,6 +1639,8 @@ export interface Condition {
   kept: VariableCondition[];
   forwarded_from: string[];
   expr: string;
+  switch: string;
+  holiday: string;
 }
 
 export interface ConfigVersion {
@@ -1947,6 +1960,7 @@ export interface ConversationMessage {
   event: ConversationNoteEvent;
   refers_to: number;
   removed: boolean;
+  buttons: string[];
 }
 
 export type ConversationMessageKind = 'CONVERSATION_MESSAGE_KIND_UNSPECIFIED' | 'CONVERSATION_MESSAGE_KIND_CUSTOMER' | 'CONVERSATION_MESSAGE_KIND_REPLY' | 'CONVERSATION_MESSAGE_KIND_NOTE' | 'CONVERSATION_MESSAGE_KIND_AUTO_REPLY' | 'CONVERSATION_MESSAGE_KIND_AUTOMATIC' | 'CONVERSATION_MESSAGE_KIND_CUSTOMER_LEFT' | 'CONVERSATION_MESSAGE_KIND_RATING' | 'CONVERSATION_MESSAGE_KIND_FORWARD';
@@ -2152,6 +2166,8 @@ export interface DateHours {
   to_day: number;
   feast: MovableHoliday;
   feast_days: number;
+  weekday: number;
+  occurrence: number;
 }
 
 export type DateRange = 'DATE_RANGE_UNSPECIFIED' | 'DATE_RANGE_FUTURE' | 'DATE_RANGE_PAST';
@@ -2512,6 +2528,7 @@ export interface Document {
   routing_profile?: RoutingProfile;
   retired_name?: RetiredName;
   table?: Table;
+  switch?: Switch;
   tenant: string;
   title: string;
   standard_keys: boolean;
@@ -2622,6 +2639,8 @@ export interface EndAnnouncement {
   leg: number;
   tenure: number;
   number: number;
+  is_incomplete: boolean;
+  is_recording_notice: boolean;
 }
 
 export type EndCause = 'END_CAUSE_UNSPECIFIED' | 'END_CAUSE_HANGUP' | 'END_CAUSE_CANCELLED' | 'END_CAUSE_BUSY' | 'END_CAUSE_REJECTED' | 'END_CAUSE_NO_ANSWER' | 'END_CAUSE_UNREACHABLE' | 'END_CAUSE_MEDIA' | 'END_CAUSE_ORDERED' | 'END_CAUSE_FAILED' | 'END_CAUSE_LOST' | 'END_CAUSE_MOVED' | 'END_CAUSE_NO_MEDIA';
@@ -2902,6 +2921,7 @@ export interface FlowKey {
   key: string;
   again: boolean;
   action?: Action;
+  button: PromptTranslation[];
 }
 
 export interface FlowSet {
@@ -3518,9 +3538,10 @@ export interface Inbox {
 
 export interface InboxRoute {
   queue: string;
+  flow: string;
 }
 
-export type InboxType = 'INBOX_TYPE_UNSPECIFIED' | 'INBOX_TYPE_CHAT' | 'INBOX_TYPE_SMS' | 'INBOX_TYPE_EMAIL' | 'INBOX_TYPE_API';
+export type InboxType = 'INBOX_TYPE_UNSPECIFIED' | 'INBOX_TYPE_CHAT' | 'INBOX_TYPE_SMS' | 'INBOX_TYPE_EMAIL' | 'INBOX_TYPE_API' | 'INBOX_TYPE_VOICEMAIL';
 
 export interface Intent {
   name: string;
@@ -3974,6 +3995,8 @@ export interface ListStoredAuditRecordsRequest {
   page_token: string;
 }
 
+export type ListSwitchesRequest = { [key: string]: never };
+
 export type ListTokensRequest = { [key: string]: never };
 
 export interface ListVersionsRequest {
@@ -4024,6 +4047,7 @@ export interface LiveConversation {
   follow_up_ms: number;
   customer_away: boolean;
   agent_on_call: boolean;
+  flow: string;
 }
 
 export interface LogInAgent {
@@ -4317,6 +4341,7 @@ export interface OriginateCall {
   request_digest: number;
   by: string;
   country?: Country;
+  at_ms: number;
 }
 
 export interface OutboundInbox {
@@ -4419,6 +4444,8 @@ export interface PlaceCallRequest {
   auto_answer: boolean;
   request_id: string;
   by: string;
+  at_ms: number;
+  at: string;
 }
 
 export interface PlacedCall {
@@ -4647,6 +4674,8 @@ export interface Queue {
   dispositions: string[];
   require_disposition: boolean;
   disable_picking: boolean;
+  caller_id: string;
+  voicemail_inbox: string;
 }
 
 export interface QueueDetail {
@@ -5383,6 +5412,13 @@ export interface ScheduleRoute {
   goes: string;
 }
 
+export interface ScheduledCallback {
+  queue: string;
+  number?: ComputedTarget;
+  at: string;
+  at_expr: string;
+}
+
 export type ScimAccess = 'SCIM_ACCESS_UNSPECIFIED' | 'SCIM_ACCESS_EXCEPT_ADMINS' | 'SCIM_ACCESS_ALL_USERS' | 'SCIM_ACCESS_DISABLED';
 
 export interface ScimRecord {
@@ -5671,6 +5707,12 @@ export interface SetPasswordRequest {
 
 export interface SetSsoSecretRequest {
   secret: string;
+}
+
+export interface SetSwitchRequest {
+  name: string;
+  on: boolean;
+  by: string;
 }
 
 export interface SetTypingRequest {
@@ -5986,6 +6028,7 @@ export interface SpeakNameRequest {
   name: string;
   language: string;
   tenant_number: number;
+  is_sentence: boolean;
 }
 
 export type Speaker = 'SPEAKER_UNSPECIFIED' | 'SPEAKER_CUSTOMER' | 'SPEAKER_AGENT';
@@ -6025,6 +6068,7 @@ export interface SpeechPart {
   prompt: string;
   spoken: SpokenAs;
   value: string;
+  text: PromptTranslation[];
 }
 
 export interface Split {
@@ -6247,6 +6291,29 @@ export interface SurveyAnswer {
   at_ms: number;
 }
 
+export interface Switch {
+  name: string;
+  activation?: SwitchActivation;
+}
+
+export interface SwitchActivation {
+  by: string;
+  at_ms: number;
+}
+
+export interface SwitchInfo {
+  name: string;
+  title: string;
+  on: boolean;
+  by: string;
+  since_ms: number;
+  is_own: boolean;
+}
+
+export interface SwitchList {
+  switches: SwitchInfo[];
+}
+
 export interface SwitchQueueRequest {
   name: string;
   until: string;
@@ -6349,6 +6416,33 @@ export type TestSsoRequest = { [key: string]: never };
 
 export interface TestWebhookRequest {
   name: string;
+}
+
+export interface TextFlowAdvance {
+  conversation: number | string;
+  state?: TextFlowState;
+  notices: string[];
+  wait_ms?: number;
+  queue?: string;
+  closed_after?: number;
+  agent: string;
+}
+
+export interface TextFlowPosition {
+  flow: string;
+  step: number;
+}
+
+export interface TextFlowState {
+  turn: number;
+  stack: TextFlowPosition[];
+  asked_after: number;
+  tries: number;
+  variables: CallVariable[];
+  skills: RequiredSkill[];
+  language: string;
+  priority: number;
+  boost_seconds: number;
 }
 
 export interface TextQueue {

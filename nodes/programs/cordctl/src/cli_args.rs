@@ -19,8 +19,9 @@ use crate::{
         ivr_flow_command, legal_hold_command, list_command, man_pages, node_command, queue_command,
         recording_command, records_command, report_command, schedule_command, secret_command,
         shard_command, shell_completion, shift_command, simulate_command, sms_command,
-        stats_command, status_command, tenant_command, token_command, top_dashboard,
-        transcript_command, upgrade_command, voicemail_command, webhook_command,
+        stats_command, status_command, switch_command, table_command, tenant_command,
+        token_command, top_dashboard, transcript_command, upgrade_command, voicemail_command,
+        webhook_command,
     },
     connection_options::ConnectionOptions,
     object_name_args,
@@ -145,6 +146,10 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Flow(ivr_flow_command::FlowCommand),
     #[command(subcommand)]
+    Switch(switch_command::SwitchCommand),
+    #[command(subcommand)]
+    Table(table_command::TableCommand),
+    #[command(subcommand)]
     Prompt(audio_prompt_command::PromptCommand),
     #[command(subcommand)]
     Secret(secret_command::SecretCommand),
@@ -219,6 +224,8 @@ const EXAMPLES: &[&str] = &[
     shift_command::EXAMPLES,
     schedule_command::EXAMPLES,
     ivr_flow_command::EXAMPLES,
+    switch_command::EXAMPLES,
+    table_command::EXAMPLES,
     audio_prompt_command::EXAMPLES,
     secret_command::EXAMPLES,
     token_command::EXAMPLES,

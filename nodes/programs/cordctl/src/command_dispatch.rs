@@ -19,9 +19,9 @@ use crate::{
         get_config_command, import_command, ivr_flow_command, legal_hold_command, list_command,
         man_pages, node_command, queue_command, recording_command, records_command, report_command,
         schedule_command, secret_command, shard_command, shell_completion, shift_command,
-        simulate_command, sms_command, stats_command, status_command, tenant_command,
-        token_command, top_dashboard, transcript_command, upgrade_command, voicemail_command,
-        webhook_command,
+        simulate_command, sms_command, stats_command, status_command, switch_command,
+        table_command, tenant_command, token_command, top_dashboard, transcript_command,
+        upgrade_command, voicemail_command, webhook_command,
     },
     connection_contexts::apply_context,
     object_name_lookup::add_suggestion,
@@ -103,6 +103,7 @@ fn default_timeout(command: &CliCommand) -> Option<Duration> {
         CliCommand::Apply(_)
         | CliCommand::Diff(_)
         | CliCommand::Import(_)
+        | CliCommand::Table(_)
         | CliCommand::Delete(_)
         | CliCommand::Audit(audit_command::AuditArgs { verify: true, .. })
         | CliCommand::History(_) => Some(APPLY_TIMEOUT),
@@ -145,7 +146,9 @@ async fn run(
         CliCommand::Alert(args) => alert_command::run(args, &mut cluster()?, output).await,
         CliCommand::Call(args) => call_command::run(args, &mut cluster()?, output).await,
         CliCommand::Schedule(args) => schedule_command::run(args, &mut cluster()?, output).await,
-        CliCommand::Flow(args) => ivr_flow_command::run(args, &mut cluster()?, output).await,
+        CliCommand::Flow(args) => Box::pin(ivr_flow_command::run(args, cluster, output)).await,
+        CliCommand::Switch(args) => switch_command::run(args, &mut cluster()?, output).await,
+        CliCommand::Table(args) => table_command::run(args, &mut cluster()?, output).await,
         CliCommand::Voicemail(args) => voicemail_command::run(args, &mut cluster()?, output).await,
         CliCommand::Top(args) => top_dashboard::run(args.once, cluster).await,
 

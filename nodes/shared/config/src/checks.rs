@@ -11,6 +11,7 @@ pub(crate) mod expression_checks;
 pub(crate) mod flow_warnings;
 pub(crate) mod ivr_checks;
 pub(crate) mod ivr_extension_checks;
+pub(crate) mod language_warnings;
 pub(crate) mod login_name_conflicts;
 pub(crate) mod mandatory_recording;
 pub(crate) mod number_record_checks;
@@ -22,6 +23,7 @@ pub(crate) mod routing_loops;
 pub(crate) mod secret_references;
 pub(crate) mod stored_passwords;
 pub(crate) mod sub_flow_checks;
+pub(crate) mod text_flow_warnings;
 pub(crate) mod transfer_permissions;
 pub(crate) mod unit_checks;
 pub(crate) mod unreachable_targets;
@@ -65,7 +67,10 @@ pub(crate) fn find_errors(
     let extensions = ivr_extension_checks::find(change);
     errors.extend(extensions.errors);
     errors.extend(ivr_checks::find_errors(change));
-    errors.extend(expression_checks::find_errors(change));
+    // A table that could not be read has no columns, which every expression would then miss.
+    if !errors.iter().any(|it| it.document.starts_with("Table ")) {
+        errors.extend(expression_checks::find_errors(change));
+    }
     errors.extend(sub_flow_checks::find_errors(change));
 
     let regulations = campaign_regulations::find(change);
@@ -102,6 +107,8 @@ pub(crate) fn find_warnings(
     warnings.extend(ivr_checks::callback_warnings(change));
     warnings.extend(ivr_checks::missing_fallback_warnings(change));
     warnings.extend(flow_warnings::find_warnings(change));
+    warnings.extend(text_flow_warnings::find_warnings(change));
+    warnings.extend(language_warnings::find_warnings(change));
     warnings.extend(expression_checks::find_warnings(change));
     warnings.extend(early.regulations);
     warnings.extend(caller_id_ownership::find_warnings(change, author));

@@ -59,6 +59,7 @@ pub use model::effective_config::{
     permanent_agent, tenant_zone,
 };
 pub use model::parsed_document::{ParsedDocument, SourceLocation};
+pub use model::reached_documents::reached_documents;
 pub use model::scim_index::ScimIndex;
 pub use model::scim_keys::{ScimKey, scim_record};
 pub use model::scim_rules::{follow_groups, is_protected_from_scim, scim_access};

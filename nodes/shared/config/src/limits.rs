@@ -188,6 +188,8 @@ pub const BODY_CHARS_MAX: usize = 16_384;
 pub const PATH_CHARS_MAX: usize = 255;
 /// Maximum number of prompts and variables that one IVR step plays.
 pub const SPEECH_PARTS_MAX: usize = 16;
+/// Maximum length of a button's text in a chat menu.
+pub const BUTTON_CHARS_MAX: usize = 60;
 /// Maximum number of languages per prompt.
 pub const LANGUAGES_MAX: usize = 32;
 /// Maximum length of a prompt's TTS text, in characters.

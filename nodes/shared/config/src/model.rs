@@ -8,6 +8,7 @@ pub(crate) mod document_references;
 pub(crate) mod document_store;
 pub(crate) mod effective_config;
 pub(crate) mod parsed_document;
+pub(crate) mod reached_documents;
 pub(crate) mod scim_index;
 pub(crate) mod scim_keys;
 pub(crate) mod scim_rules;

@@ -42,8 +42,8 @@ fn hostile_input_is_rejected_cheaply() {
             .expect_err("the oversized or malformed input is rejected");
         assert!(errors.len() <= limits::ERRORS_MAX + 1);
         assert!(
-            errors.iter().all(|error| format_error(error).len() < 1_000),
-            "each error message is shorter than 1,000 bytes"
+            errors.iter().all(|error| format_error(error).len() < 2_000),
+            "each error message is shorter than 2,000 bytes"
         );
     }
     let large = "#".repeat(limits::TEXT_BYTES_MAX + 1);

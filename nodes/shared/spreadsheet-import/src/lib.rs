@@ -9,6 +9,7 @@
 //!   `import_drafts` collects them with their errors and warnings.
 //! - `import_preview` runs a whole import for the web application, whose user can correct the
 //!   column mapping.
+//! - `lookup_table` reads the rows of a Table document.
 //! - `phone_list` reads the contact lists of campaigns and do-not-call lists.
 //! - `planning_files` reads shifts, and history for forecasts.
 //! - `sentence_list` reads the test sentences of a speech menu.
@@ -27,6 +28,7 @@ mod import_builder;
 mod import_drafts;
 mod import_preview;
 mod known_exports;
+mod lookup_table;
 pub mod phone_list;
 pub mod planning_files;
 mod row_names;
@@ -46,6 +48,7 @@ pub use column_mapping::ColumnChoice;
 pub use existing_documents::ExistingDocuments;
 pub use import_drafts::{ImportDrafts, drafts};
 pub use import_preview::{ImportOptions, ImportPreview, preview};
+pub use lookup_table::LookupTable;
 pub use sentence_list::TestSentence;
 pub use spreadsheet_table::SpreadsheetTable;
 

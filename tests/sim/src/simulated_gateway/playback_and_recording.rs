@@ -136,7 +136,13 @@ impl SimulatedGateway {
             else {
                 continue;
             };
-            let end = EndAnnouncement { call: key.0, leg: key.1, tenure: leg.owner_epoch, number };
+            let end = EndAnnouncement {
+                call: key.0,
+                leg: key.1,
+                tenure: leg.owner_epoch,
+                number,
+                ..Default::default()
+            };
             if number > 0 {
                 self.connection.submit(Kind::EndSpeech(end), CommandOriginTag::Nothing);
             }

@@ -26,7 +26,7 @@ pub(super) fn add_conversations(scenario: &mut SimulationScenario) {
     let mut kinds = Vec::new();
     for channel in TEXT_CHANNELS {
         let name = channel.word().to_owned();
-        let route = Some(InboxRoute { queue: name.clone() });
+        let route = Some(InboxRoute { queue: name.clone(), flow: String::new() });
         kinds.push(Kind::Inbox(Inbox { name: name.clone(), route, ..Inbox::default() }.into()));
         kinds.push(Kind::Queue(Box::new(Queue {
             name,

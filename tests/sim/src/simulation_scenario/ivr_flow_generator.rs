@@ -122,7 +122,7 @@ fn menu(rng: &mut Rng, index: usize, queues: &[String], agents: &[String]) -> Fl
             key("2", go(TargetKind::Queue(two))),
             key("3", ActionKind::Jump("account".into())),
             key("4", to_voicemail(one)),
-            FlowKey { key: "#".into(), again: true, action: None },
+            FlowKey { button: Vec::new(), key: "#".into(), again: true, action: None },
         ],
         otherwise: rng.bool().then(|| action(ActionKind::Jump("duty".into()))),
         ..Question::default()
@@ -263,5 +263,5 @@ fn to_voicemail(queue: String) -> ActionKind {
 }
 
 fn key(key: &str, act: ActionKind) -> FlowKey {
-    FlowKey { key: key.into(), again: false, action: Some(action(act)) }
+    FlowKey { button: Vec::new(), key: key.into(), again: false, action: Some(action(act)) }
 }

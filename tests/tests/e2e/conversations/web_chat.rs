@@ -2,6 +2,7 @@
 //! its requests.
 
 mod flood;
+mod flows;
 mod load;
 mod presence;
 

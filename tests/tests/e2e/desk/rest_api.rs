@@ -147,6 +147,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
     request_callback(&centre.api)?;
+    set_switch(&centre.api)?;
     set_up_sso(&centre)?;
     schedule_tenant_deletion(&centre.api)?;
 
@@ -485,6 +486,13 @@ fn request_callback(api: &CheckedClient) -> anyhow::Result<()> {
     let patch = format!(r#"PATCH {call} {{"variables": {{"ticket": "T-9"}}}}"#);
     api.check(&patch, "/variables/0/value", "T-9")?;
     api.expect(200, &format!("DELETE {call}/callback")).map(drop)
+}
+
+fn set_switch(api: &CheckedClient) -> anyhow::Result<()> {
+    api.expect(201, "PUT /config/switches/flood {}")?;
+    api.check("POST /switches/flood/on", "/on", true)?;
+    api.check("GET /switches", "/switches/0/on", true)?;
+    api.check("POST /switches/flood/off", "/on", false).map(drop)
 }
 
 /// Returns the ID of the call's recording.

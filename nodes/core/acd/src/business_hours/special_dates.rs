@@ -6,15 +6,19 @@ use crate::config_document::{DateHours, MovableHoliday};
 /// The number of days by which the Julian calendar, which determines Orthodox Easter, lags the
 /// Gregorian calendar from 1900 to 2099.
 const JULIAN_DAYS: i64 = 13;
+/// The value of `DateHours.occurrence` for the last such weekday of a month.
+const LAST_OCCURRENCE: u32 = 5;
 
 /// The holidays and other dates with special opening hours in a schedule or calendar.
 ///
 /// If several entries match a day, the order of precedence is: a date in a specific year, an annual
-/// date, a holiday relative to Easter, and a date range.
+/// date, a weekday of a month, a holiday relative to Easter, and a date range.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct SpecialDates {
     /// The single dates, sorted by (year, month, day). Year 0 means every year.
     single: Vec<((u32, u32, u32), OpenPeriods)>,
+    /// The dates such as the fourth Thursday of November, as (month, weekday, occurrence, opening hours).
+    weekdays: Vec<(u32, u32, u32, OpenPeriods)>,
     /// Holidays that move with Easter, as (Western or Orthodox Easter, days after Easter Sunday,
     /// opening hours).
     movable_holidays: Vec<(MovableHoliday, i64, OpenPeriods)>,
@@ -25,9 +29,13 @@ pub(super) struct SpecialDates {
 impl SpecialDates {
     pub(super) fn new(dates: &[DateHours]) -> Self {
         let (mut single, mut movable_holidays, mut ranges) = (Vec::new(), Vec::new(), Vec::new());
+        let mut weekdays = Vec::new();
         for date in dates {
             let hours = merge_periods(date.hours.iter());
             match date.feast() {
+                MovableHoliday::Unspecified if date.weekday > 0 => {
+                    weekdays.push((date.month, date.weekday, date.occurrence, hours));
+                }
                 MovableHoliday::Unspecified if date.to_month == 0 => {
                     single.push(((date.year, date.month, date.day), hours))
                 }
@@ -45,22 +53,38 @@ impl SpecialDates {
         single.sort_by_key(|(date, _)| *date);
         single.dedup_by_key(|(date, _)| *date);
         ranges.sort_by_key(|(year, ..)| *year == 0);
-        SpecialDates { single, movable_holidays, ranges }
+        SpecialDates { single, weekdays, movable_holidays, ranges }
     }
 
     /// Returns the day's open periods, or `None` if no special date matches.
     pub(super) fn periods_of(&self, day: i64) -> Option<&OpenPeriods> {
+        self.entry_of(day).map(|(hours, _)| hours)
+    }
+
+    /// Returns the day's open periods, and whether they belong to a date that falls on another weekday each year.
+    pub(super) fn entry_of(&self, day: i64) -> Option<(&OpenPeriods, bool)> {
         let (year, month, date) = civil_date(day);
         let year = u32::try_from(year).unwrap_or(u32::MAX).max(1);
         let single = [(year, month, date), (0, month, date)].into_iter().find_map(|key| {
             let at = self.single.binary_search_by_key(&key, |(date, _)| *date).ok()?;
-            Some(&self.single[at].1)
+            Some((&self.single[at].1, key.0 == 0))
         });
+        let weekday = || {
+            let is_nth = |occurrence| match occurrence {
+                LAST_OCCURRENCE => civil_date(day + 7).1 != month,
+                _ => date.div_ceil(7) == occurrence,
+            };
+            // Day 0, 1 January 1970, was a Thursday.
+            let today = (month, (day + 3).rem_euclid(7) as u32 + 1);
+            let found = self.weekdays.iter().find(|it| (it.0, it.1) == today && is_nth(it.2));
+            found.map(|(.., hours)| (hours, false))
+        };
+
         let feast = || {
             self.movable_holidays
                 .iter()
                 .find(|(feast, after, _)| is_easter(*feast, day - after))
-                .map(|(.., hours)| hours)
+                .map(|(.., hours)| (hours, false))
         };
         let today = (month, date);
         let holds = |from_year: u32, from: MonthDay, to: MonthDay| {
@@ -72,9 +96,9 @@ impl SpecialDates {
             self.ranges
                 .iter()
                 .find(|(year, from, to, _)| holds(*year, *from, *to))
-                .map(|(.., hours)| hours)
+                .map(|(year, .., hours)| (hours, *year == 0))
         };
-        single.or_else(feast).or_else(ranges)
+        single.or_else(weekday).or_else(feast).or_else(ranges)
     }
 }
 

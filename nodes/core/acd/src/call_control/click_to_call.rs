@@ -177,7 +177,7 @@ fn begin_callback(
     }
     let queue = cx.queue_key(&request.queue)?;
     let Destination { number, e164 } = callback_destination(cx, request)?;
-    let callback = queues::check_new_callback(cx, queue, &number, e164.as_deref())?;
+    let callback = queues::check_new_callback(cx, queue, &number, e164.as_deref(), request.at_ms)?;
     let gateway = gateway_for_new_call(cx)?;
 
     let mut identity = empty_identity(cx);

@@ -329,6 +329,10 @@ fn party_left(cx: &mut Context<Parts>, key: CallKey, cause: EndCause) {
 /// Handles a gateway's report that an announcement has finished playing.
 pub(crate) fn end_speech(cx: &mut Context<Parts>, report: &EndAnnouncement) -> CommandReply {
     let (key, leg) = cx.calls.resolve_leg(report.call, report.leg, report.tenure)?;
+    if report.is_recording_notice {
+        ivr::withhold_recording(cx, key);
+        return Ok(CommandAccepted);
+    }
     let call = &cx.calls[key];
     let whisper = call.leg(leg).filter(|leg| leg.desired.is_whisper());
     if whisper.is_some_and(|it| it.announcement_number(PromptKind::Whisper) == report.number) {
@@ -341,8 +345,11 @@ pub(crate) fn end_speech(cx: &mut Context<Parts>, report: &EndAnnouncement) -> C
         return Ok(CommandAccepted);
     }
 
-    if let CallState::FinalPrompt { done, .. } = call.state {
-        let until = cx.now + campaigns::campaign_message_ended(cx, key);
+    if report.is_incomplete {
+        ivr::note_missing_audio(cx, key);
+    }
+    if let CallState::FinalPrompt { done, .. } = cx.calls[key].state {
+        let until = cx.now + campaigns::campaign_message_ended(cx, key, !report.is_incomplete);
         cx.calls[key].state = CallState::FinalPrompt { until, done };
         if until > cx.now {
             call_timers::set_call_timer(cx, key);
@@ -352,6 +359,8 @@ pub(crate) fn end_speech(cx: &mut Context<Parts>, report: &EndAnnouncement) -> C
     } else if cx.calls.playing_announcement(key).is_some() {
         if voicemail::is_in_voicemail(&cx.parts.voicemail, &cx.calls, key) {
             voicemail::advance_voicemail(cx, key);
+        } else if report.is_incomplete {
+            ivr::prompt_failed(cx, key);
         } else {
             ivr::prompt_finished(cx, key);
         }

@@ -179,6 +179,7 @@ stored! {
         attempts: uint32 = 2,
         deferred_until: optional uint64 = 3 as time,
         expires: uint64 = 4 as time,
+        scheduled_for: optional uint64 = 5 as time,
     }
 }
 

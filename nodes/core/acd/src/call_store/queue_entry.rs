@@ -67,6 +67,15 @@ pub(crate) struct CallbackRequest {
     /// The earliest time at which the caller may next be dialled.
     pub(crate) deferred_until: Option<Timestamp>,
     pub(crate) expires: Timestamp,
+    /// The time that the caller has asked for, until the callback begins to wait for an agent.
+    pub(crate) scheduled_for: Option<Timestamp>,
+}
+
+impl QueueEntry {
+    /// Returns true for a callback whose time has not come, or whose queue has not opened since.
+    pub(crate) fn is_scheduled(&self) -> bool {
+        self.callback.as_ref().is_some_and(|request| request.scheduled_for.is_some())
+    }
 }
 
 impl CallStore {

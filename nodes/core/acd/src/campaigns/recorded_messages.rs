@@ -19,6 +19,7 @@ const DEFAULT_ABANDON_PROMPT: &str = "all-busy";
 const OPT_OUT_WAIT_MS: u64 = 5_000;
 /// The reason of an attempt while its message is playing.
 const MESSAGE_INTERRUPTED: &str = "message-interrupted";
+const NO_MESSAGE: &str = "no-message";
 
 pub(super) fn play_abandon_message(cx: &mut Context<impl HasCampaigns>, key: CallKey) {
     let campaign = campaign_of(cx.parts.campaigns(), &cx.calls[key]);
@@ -34,9 +35,17 @@ pub(super) fn play_machine_message(cx: &mut Context<impl HasCampaigns>, key: Cal
 }
 
 /// Handles the end of any call's final prompt. Returns how long the call must stay connected.
-pub(crate) fn campaign_message_ended(cx: &mut Context<impl HasCampaigns>, key: CallKey) -> u64 {
+pub(crate) fn campaign_message_ended(
+    cx: &mut Context<impl HasCampaigns>,
+    key: CallKey,
+    was_heard: bool,
+) -> u64 {
     let attempt = cx.calls[key].campaign.as_deref();
     let Some(attempt) = attempt.filter(|it| it.reason == MESSAGE_INTERRUPTED) else { return 0 };
+    if !was_heard {
+        set_reason(&mut cx.calls, cx.cluster_version, key, NO_MESSAGE);
+        return 0;
+    }
 
     let is_voicemail = attempt.outcome == AttemptOutcome::Machine
         && machine_detection(cx.parts.campaigns(), &cx.calls, key) == MachineDetection::Message;
@@ -52,7 +61,7 @@ pub(super) fn note_missing_message(calls: &mut CallStore, cluster_version: u32, 
             && attempt.reason.is_empty()
     });
     if heard_nothing {
-        set_reason(calls, cluster_version, key, "no-message");
+        set_reason(calls, cluster_version, key, NO_MESSAGE);
     }
 }
 

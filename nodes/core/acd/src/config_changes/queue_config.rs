@@ -97,10 +97,11 @@ pub(super) fn refresh_changed_queues(
             with_new_skills.insert(*key);
         }
         let admits_others = old.skills != new.skills || old.document.tiers != new.document.tiers;
+        let has_new_rules = old.document.overflow != new.document.overflow;
         if old.skills != new.skills || ranking(old) != ranking(new) {
             cx.router.rerank_agents(*key, cx.now);
         }
-        if admits_others {
+        if admits_others || has_new_rules {
             conversations::reconcile_queue(cx, *key);
         }
     }

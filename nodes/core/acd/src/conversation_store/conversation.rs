@@ -1,6 +1,9 @@
 //! An open conversation: its routing state, its message numbers and the history of its contact.
 
-use core_types::v1::{CallPart, CallSegment, Channel, ConversationState, DispositionRecord};
+use core_types::v1::{
+    CallPart, CallSegment, Channel, ConversationState, DispositionRecord, RequiredSkill,
+    TextFlowState,
+};
 use router::{ConversationStage, ItemKey, WorkItem};
 
 use crate::router_state::routing_channel;
@@ -40,6 +43,26 @@ pub(crate) struct OpenConversation {
     pub(crate) transferred_by: Option<Name>,
     pub(crate) contact: Contact,
     pub(crate) timer: Option<Timestamp>,
+    /// Set once a flow or a queue's rule has acted on it.
+    pub(crate) rules: Option<Box<RuleState>>,
+}
+
+/// What a flow and the rules of queues have done to a conversation.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RuleState {
+    /// It is in its flow while this has a position.
+    pub(crate) flow: TextFlowState,
+    /// True while the flow waits for the leader to run it.
+    pub(crate) is_flow_due: bool,
+    /// How often overflow rules have moved it.
+    pub(crate) moves: u32,
+    pub(crate) notices: Vec<String>,
+    /// The next overflow rule. This and the following fields belong to one wait in one queue.
+    pub(crate) overflow_step: u32,
+    /// When that rule's condition is tested again.
+    pub(crate) recheck_at: Option<Timestamp>,
+    pub(crate) opened_tier: u32,
+    pub(crate) relaxed_skills: Vec<RequiredSkill>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,6 +131,28 @@ impl OpenConversation {
         const ODD_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
         let earlier_messages = u64::from(self.contact.first_message.saturating_sub(1));
         self.id.wrapping_add(earlier_messages.wrapping_mul(ODD_MULTIPLIER))
+    }
+
+    /// Returns the flow that the conversation runs before it is queued.
+    pub(crate) fn current_flow(&self) -> Option<&str> {
+        Some(&self.rules.as_ref()?.flow.stack.last()?.flow)
+    }
+
+    pub(crate) fn is_flow_due(&self) -> bool {
+        self.rules.as_ref().is_some_and(|rules| rules.is_flow_due)
+    }
+
+    pub(crate) fn rules_mut(&mut self) -> &mut RuleState {
+        self.rules.get_or_insert_default()
+    }
+
+    /// Adds a notice to the contact's record, unless it has this one or many others.
+    pub(crate) fn add_notice(&mut self, notice: String) {
+        const NOTICES_MAX: usize = 10;
+        let notices = &mut self.rules_mut().notices;
+        if notices.len() < NOTICES_MAX && !notices.contains(&notice) {
+            notices.push(notice);
+        }
     }
 
     /// Returns true if a timeout must not close the conversation.

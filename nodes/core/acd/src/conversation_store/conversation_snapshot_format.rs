@@ -2,10 +2,11 @@
 
 use core_types::v1::{
     CallPart, CallSegment, Channel, ConversationState, ConversationUpdate, DispositionRecord,
+    RequiredSkill, TextFlowState,
 };
 use router::{AgentPreference, PreferredAgent, QueueSortKey, Skills, TIERS, WorkItem};
 
-use super::{Contact, ConversationStore, OpenConversation, RoutingState};
+use super::{Contact, ConversationStore, OpenConversation, RoutingState, RuleState};
 use crate::router_state::queue_snapshot_format::{
     SavedSkillLevel, restore_requirements, save_requirements,
 };
@@ -45,6 +46,7 @@ message! {
         asked_at: optional uint64 = 22 as time,
         follow_up_at: optional uint64 = 23 as time,
         is_customer_away: bool = 24,
+        rules: optional message<SavedRuleState> = 25,
     }
 
     SavedConversationItem {
@@ -58,6 +60,7 @@ message! {
         preferred_agent: optional uint32 = 8,
         is_transfer_target: bool = 9,
         excluded_agent: optional uint32 = 10,
+        extra_queues: repeated uint32 = 11,
     }
 }
 
@@ -80,6 +83,19 @@ stored! {
         failed_replies: uint32 = 15,
         is_outbound: bool = 16,
         is_after_hours: bool = 17,
+    }
+}
+
+stored! {
+    RuleState as SavedRuleState {
+        flow: required message<TextFlowState> = 1,
+        is_flow_due: bool = 2,
+        moves: uint32 = 3,
+        notices: repeated string = 4,
+        overflow_step: uint32 = 5,
+        recheck_at: optional uint64 = 6 as time,
+        opened_tier: uint32 = 7,
+        relaxed_skills: repeated message<RequiredSkill> = 8,
     }
 }
 
@@ -133,6 +149,7 @@ pub(crate) fn save_conversation(
         transferred_by: row.transferred_by.save(),
         contact: row.contact.save(),
         timer: row.timer,
+        rules: row.rules.save(),
     }
 }
 
@@ -182,6 +199,7 @@ pub(crate) fn restore_conversation(
         transferred_by: SnapshotValue::restore(saved.transferred_by)?,
         contact: SnapshotValue::restore(saved.contact)?,
         timer: saved.timer,
+        rules: SnapshotValue::restore(saved.rules)?,
     };
     Ok((saved.slot, row))
 }
@@ -199,6 +217,7 @@ fn save_item(item: &WorkItem, skills: &Skills) -> SavedConversationItem {
         preferred_agent: item.preferred_agent.map(|it| it.agent.slot()),
         is_transfer_target: preference == Some(AgentPreference::Direct),
         excluded_agent: item.excluded_agent.map(AgentKey::slot),
+        extra_queues: item.extra_queues.iter().map(|queue| queue.slot()).collect(),
     }
 }
 
@@ -209,7 +228,7 @@ fn restore_item(saved: &SavedConversationItem, skills: &mut Skills) -> Result<Wo
         |slot| PreferredAgent { agent: AgentKey::from_slot(slot), until: None, preference };
     Ok(WorkItem {
         queue: QueueKey::from_slot(saved.queue),
-        extra_queues: Vec::new(),
+        extra_queues: saved.extra_queues.iter().copied().map(QueueKey::from_slot).collect(),
         sort_key: QueueSortKey {
             priority: saved.priority.clamp(1, 9) as u8,
             effective_join_ms: saved.effective_join_ms,

@@ -5,6 +5,7 @@ use core_types::v1::{
     Visit, VisitCounts, VisitOutcome,
 };
 
+use super::flows::ENDED_BY_FLOW;
 use crate::call_statistics::Counts;
 use crate::context::Context;
 use crate::conversation_store::{Contact, OpenConversation, RoutingState};
@@ -36,6 +37,12 @@ pub(super) fn end_period(cx: &mut Context, key: ConversationKey, ending: Ending)
             end_queue_visit(cx, key, ending);
         }
         RoutingState::Active { agent, .. } => end_handling(cx, key, agent, ending),
+        RoutingState::WaitingForCustomer { .. }
+            if cx.conversations[key].current_flow().is_some() =>
+        {
+            let now = cx.now;
+            end_flow(cx, key, now, ending);
+        }
         RoutingState::WaitingForCustomer { .. } => {
             let wait = segment(cx, key, SegmentKind::Hold, "completed");
             cx.conversations.contact_mut(key).add_segment(wait);
@@ -47,6 +54,20 @@ pub(super) fn end_period(cx: &mut Context, key: ConversationKey, ending: Ending)
             add_bounded(&mut cx.conversations.contact_mut(key).wrap_ups, wrap_up);
         }
     }
+}
+
+/// Records the time that a conversation has spent in its flow.
+pub(super) fn end_flow(
+    cx: &mut Context,
+    key: ConversationKey,
+    until_ms: Timestamp,
+    ending: Ending,
+) {
+    let result = if ending == Ending::CustomerLeft { "abandoned" } else { "completed" };
+    let target = cx.conversations[key].current_flow().unwrap_or_default().to_owned();
+    let spent = segment(cx, key, SegmentKind::Ivr, result);
+    let spent = CallSegment { until_ms, target, queue: String::new(), ..spent };
+    cx.conversations.contact_mut(key).add_segment(spent);
 }
 
 /// Records the end of a conversation's offer.
@@ -338,10 +359,14 @@ pub(super) fn write_contact(cx: &mut Context, row: OpenConversation) {
     let id = row.contact_id();
     let outcome = match &row.contact {
         Contact { answered_at: Some(_), .. } => CallOutcome::Completed,
+        Contact { ended_by: Some(by), .. } if **by == *ENDED_BY_FLOW => CallOutcome::Completed,
         _ if row.has_customer_left => CallOutcome::Abandoned,
         _ => CallOutcome::Refused,
     };
     let is_wrapped_up = matches!(row.state, RoutingState::WrapUp { .. });
+    // Like a call that ends in the IVR, it has been in no queue.
+    let queue = if row.current_flow().is_some() { "" } else { cx.router[row.item.queue].name() };
+    let queue = queue.to_owned();
     let contact = row.contact;
     let work = figures::count_conversation_work(cx, row.channel, &contact);
 
@@ -350,7 +375,8 @@ pub(super) fn write_contact(cx: &mut Context, row: OpenConversation) {
     let last_part = contact.parts.last().cloned().unwrap_or_default();
     let cdr = CallRecord {
         call: id,
-        queue: cx.router[row.item.queue].name().to_string(),
+        queue,
+        notices: row.rules.map(|rules| rules.notices).unwrap_or_default(),
         agent: last_part.agent,
         team: last_part.team,
         direction: direction.into(),

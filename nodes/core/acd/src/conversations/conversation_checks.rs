@@ -20,7 +20,10 @@ pub(crate) fn check_conversations(cx: &Context) -> Result<(), String> {
     for (key, row) in store.iter() {
         let checked = check_conversation(cx, key, row);
         checked.map_err(|what| format!("conversation {}: {what}", row.id))?;
-        queued += usize::from(row.state.is_in_queue());
+        // While it waits for one agent, it is listed only in its own queue.
+        let extra_queues =
+            if row.item.preferred_agent.is_some() { 0 } else { row.item.extra_queues.len() };
+        queued += usize::from(row.state.is_in_queue()) + extra_queues;
         assigned += usize::from(row.state.assignment().is_some());
     }
 
@@ -45,8 +48,10 @@ fn check_conversation(
     row: &OpenConversation,
 ) -> Result<(), String> {
     let item = row.item_key(key);
-    let queue = &cx.router[row.item.queue];
-    ensure!(!queue.removed && channel_of(queue) == row.channel, "its queue is gone");
+    for key in row.item.extra_queues.iter().chain([&row.item.queue]) {
+        let queue = cx.router.queues().get(*key).filter(|it| !it.removed);
+        ensure!(queue.is_some_and(|it| channel_of(it) == row.channel), "its queue is gone");
+    }
     ensure!(row.since <= cx.now, "its state began in the future");
     ensure!(row.last_customer_message <= row.last_message, "its message numbers are wrong");
 
@@ -54,6 +59,16 @@ fn check_conversation(
     let expected = expected.map(|state| (&row.item, state));
     ensure!(queued == expected, "the router has {queued:?} instead of {expected:?}");
     ensure!(row.state.is_in_queue() || row.overdue_at.is_none(), "it is overdue without waiting");
+
+    let is_waiting = matches!(row.state, RoutingState::WaitingForCustomer { .. });
+    ensure!(
+        row.current_flow().is_none() || is_waiting && row.is_owed(),
+        "its flow has outlived its state"
+    );
+    ensure!(
+        row.current_flow().is_some() || !row.is_flow_due(),
+        "it waits for a flow that has ended"
+    );
 
     let deadline = row.state.until().into_iter().chain(row.overdue_at).min();
     let has_timer = deadline.is_none_or(|due| row.timer.is_some_and(|at| at <= due));

@@ -9,10 +9,10 @@ use core_types::v1::{
 };
 
 use super::contact_history;
-use super::has_turns;
 use super::opening::{self, Route};
 use super::queueing;
 use super::transitions::{self, Cause};
+use super::{flows, has_turns};
 use crate::commands::{CommandAccepted, CommandReply, invalid, stale};
 use crate::context::Context;
 use crate::conversation_store::RoutingState;
@@ -181,6 +181,7 @@ fn reply_failed(cx: &mut Context, key: ConversationKey, update: &ConversationUpd
 /// Brings a conversation in which the centre owes a message before an agent.
 fn call_agent(cx: &mut Context, key: ConversationKey, was_answered: bool, cause: Cause<'_>) {
     match cx.conversations[key].state {
+        _ if cx.conversations[key].current_flow().is_some() => flows::customer_wrote(cx, key),
         RoutingState::Active { agent, .. } if was_answered => {
             let idle_at = transitions::idle_deadline(cx, &cx.conversations[key]);
             transitions::change_deadline(cx, key, RoutingState::Active { agent, idle_at });
@@ -201,6 +202,9 @@ fn replied(cx: &mut Context, key: ConversationKey, update: &ConversationUpdate) 
     let (author, at) = (cx.agent_key(&update.agent).ok(), stored_at(cx, update));
     contact_history::count_reply(cx, key, author, at);
     // A bot may only have said that an agent will come, so the next agent still owes an answer.
+    if cx.conversations[key].current_flow().is_some() {
+        return;
+    }
     let is_holding_reply = author.is_none() && cx.conversations[key].state.is_in_queue();
     if !(is_holding_reply && has_turns(cx)) {
         cx.conversations.update(key, |row| row.unanswered_since = None);

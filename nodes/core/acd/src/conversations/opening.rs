@@ -5,12 +5,12 @@ use core_types::v1::{ConversationState, ConversationUpdate, ConversationUpdateKi
 
 use super::queueing::{self, Restriction};
 use super::transitions::{self, Cause};
-use super::{contact_history, has_turns};
-use crate::Timestamp;
+use super::{contact_history, flows, has_turns, queue_rules};
 use crate::context::Context;
 use crate::conversation_store::{Contact, OpenConversation, RoutingState};
 use crate::router_state::channel_of;
 use crate::slab_table::{AgentKey, ConversationKey, QueueKey};
+use crate::{Timestamp, config_document};
 
 /// Where a new contact is routed.
 #[derive(Clone, Copy)]
@@ -28,6 +28,10 @@ pub(super) fn open(cx: &mut Context, update: &ConversationUpdate, route: Route, 
     let by = &update.agent;
 
     match (update.kind(), author) {
+        (Kind::CustomerMessage, _) if update.number == 1 && has_rules(cx, update, route.queue) => {
+            let key = route_by_rules(cx, update, route, at);
+            contact_history::count_customer_message(cx, key);
+        }
         (Kind::CustomerMessage, _) => {
             let reason = if update.number > 1 { "reopened" } else { "new" };
             let key = queue(cx, update, route, at, Cause::automatic(reason));
@@ -52,6 +56,55 @@ pub(super) fn open(cx: &mut Context, update: &ConversationUpdate, route: Route, 
         }
         (Kind::Reply | Kind::CustomerLeft | Kind::Erased | Kind::Other | Kind::Unspecified, _) => {}
     }
+}
+
+fn flow_of(cx: &Context, update: &ConversationUpdate) -> Option<String> {
+    let inbox = config_document::inbox(cx.document("Inbox", &update.inbox)?)?;
+    Some(inbox.route.as_ref()?.flow.clone()).filter(|flow| !flow.is_empty())
+}
+
+fn has_rules(cx: &Context, update: &ConversationUpdate, queue: QueueKey) -> bool {
+    !cx.router[queue].policy.document.join.is_empty() || flow_of(cx, update).is_some()
+}
+
+/// Opens a new conversation whose inbox has a flow, or whose queue has entry rules.
+fn route_by_rules(
+    cx: &mut Context,
+    update: &ConversationUpdate,
+    route: Route,
+    at: Timestamp,
+) -> ConversationKey {
+    let mut row = new_row(cx, update, route, at);
+    (row.last_customer_message, row.unanswered_since, row.asked_at) = (1, Some(at), Some(at));
+    if let Some(flow) = flow_of(cx, update) {
+        flows::begin(cx, &mut row, flow);
+        let key = cx.conversations.insert(row);
+        transitions::set_timer(cx, key);
+        transitions::write_event(
+            cx,
+            key,
+            ConversationState::Unspecified,
+            Cause::automatic("new"),
+            None,
+        );
+        return key;
+    }
+
+    let key = cx.conversations.insert(row);
+    let (queue, action) = queue_rules::follow_entry_rules(cx, key, route.queue);
+    queueing::place(cx, key, queue, route.priority, at, 0);
+    cx.conversations.contact_mut(key).is_after_hours = !cx.router[queue].open;
+    queueing::begin_queue_visit(cx, key);
+    queueing::restrict(cx, key, Restriction::None);
+    transitions::write_event(
+        cx,
+        key,
+        ConversationState::Unspecified,
+        Cause::automatic("new"),
+        None,
+    );
+    queue_rules::execute_action(cx, key, action);
+    key
 }
 
 /// Returns the queue that had a conversation last, if it can take it again.
@@ -121,7 +174,8 @@ fn new_row(
     at: Timestamp,
 ) -> OpenConversation {
     let mut item = cx.router.new_item(queue, priority, at);
-    item.requirements = queueing::requirements(cx, queue, &update.inbox);
+    let required = queueing::required_skills(cx, queue, &update.inbox, None);
+    item.requirements = cx.router.requirements_id(&required);
     OpenConversation {
         id: update.conversation,
         inbox: update.inbox.as_str().into(),
@@ -143,5 +197,6 @@ fn new_row(
         transferred_by: None,
         contact: Contact { started_at: at, first_message: update.number, ..Contact::default() },
         timer: None,
+        rules: None,
     }
 }

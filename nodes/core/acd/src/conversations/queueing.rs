@@ -1,21 +1,21 @@
 //! Puts conversations into queues, and follows their offers.
 
-use core_types::v1::{Channel, ConversationState, DecisionRecord};
+use core_types::v1::{Channel, ConversationState, DecisionRecord, RequiredSkill};
 use router::{
     AgentPreference, AgentState, Assignment, MissedOffer, MissedOfferReason, PreferredAgent,
-    RequirementsId, merge_requirements,
+    SkillLevel, merge_requirements,
 };
 
 use super::contact_history::{self, Ending};
 use super::has_turns;
 use super::transitions::{self, Cause};
-use crate::config_document;
 use crate::context::Context;
-use crate::conversation_store::{RoutingState, keys_of};
+use crate::conversation_store::{OpenConversation, RoutingState, RuleState, keys_of};
 use crate::figures;
 use crate::router_state::{channel_of, resolve_skills, routing_channel};
 use crate::slab_table::{AgentKey, ConversationKey, QueueKey};
 use crate::tenant_limits::{CHOSEN_CONVERSATIONS_MAX, TRANSFER_EXCLUSION_MS};
+use crate::{Timestamp, config_document};
 
 /// Limits who may take a queued conversation for a while.
 #[derive(Clone, Copy)]
@@ -54,13 +54,47 @@ fn serves_channel(cx: &Context, agent: AgentKey, channel: Channel) -> bool {
         && agent.config().capacity[channel] > 0
 }
 
-/// Returns the skills that a queue and an inbox require together.
-pub(super) fn requirements(cx: &mut Context, queue: QueueKey, inbox: &str) -> RequirementsId {
+/// Returns the skills that an inbox and its flow require.
+pub(super) fn own_skills(cx: &Context, inbox: &str, of_flow: &[RequiredSkill]) -> Vec<SkillLevel> {
     let inbox = cx.document("Inbox", inbox).and_then(config_document::inbox);
     let of_inbox = inbox.map(|it| resolve_skills(cx.router.skills(), &it.skills));
-    let required =
-        merge_requirements(&cx.router[queue].policy.skills, &of_inbox.unwrap_or_default());
-    cx.router.requirements_id(&required)
+    merge_requirements(&resolve_skills(cx.router.skills(), of_flow), &of_inbox.unwrap_or_default())
+}
+
+/// Returns the skills that a conversation needs in a queue, after what overflow rules have relaxed.
+pub(super) fn required_skills(
+    cx: &Context,
+    queue: QueueKey,
+    inbox: &str,
+    rules: Option<&RuleState>,
+) -> Vec<SkillLevel> {
+    let own = own_skills(cx, inbox, rules.map_or(&[], |it| &it.flow.skills));
+    let mut required = merge_requirements(&cx.router[queue].policy.skills, &own);
+    for relaxed in rules.iter().flat_map(|it| &it.relaxed_skills) {
+        let Some(skill) = cx.router.skills().find(&relaxed.skill) else { continue };
+        required.retain(|(other, _)| *other != skill);
+        required.extend((relaxed.level > 0).then_some((skill, relaxed.level.min(100) as u8)));
+        required.sort_unstable();
+    }
+    required
+}
+
+/// Returns the queue with this name, if a flow or a rule can send the conversation there.
+pub(crate) fn destination_queue(
+    cx: &Context,
+    row: &OpenConversation,
+    name: &str,
+) -> Option<QueueKey> {
+    let queue = cx.any_queue_key(name).ok()?;
+    let is_usable =
+        channel_of(&cx.router[queue]) == row.channel && !cx.router[queue].policy.document.going;
+    is_usable.then_some(queue)
+}
+
+/// Returns the last tier of agents who may take a queued conversation now.
+pub(super) fn due_tier(cx: &Context, row: &OpenConversation) -> u8 {
+    let opened = row.rules.as_ref().map_or(0, |it| it.opened_tier as u8);
+    cx.router.due_tier(&row.item, cx.now).max(opened)
 }
 
 /// Queues a conversation that has waited for the customer, and reserves it for the agent who had it.
@@ -111,10 +145,32 @@ fn take_new_position(cx: &mut Context, key: ConversationKey, queue: QueueKey, cr
     let row = &cx.conversations[key];
     let owed_since = row.unanswered_since.filter(|_| has_turns(cx));
     let credit_ms = credit_ms.max(owed_since.map_or(0, |at| cx.now.saturating_sub(at)));
-    let inbox = row.inbox.clone();
-    let mut item = cx.router.new_item(queue, row.item.sort_key.priority, cx.now);
+    let priority = row.item.sort_key.priority;
+    let now = cx.now;
+    place(cx, key, queue, priority, now, credit_ms);
+}
+
+/// Replaces a conversation's item with that of a new wait, for which the queue's overflow rules start again.
+pub(super) fn place(
+    cx: &mut Context,
+    key: ConversationKey,
+    queue: QueueKey,
+    priority: u8,
+    joined_at: Timestamp,
+    credit_ms: u64,
+) {
+    cx.conversations.update(key, |row| {
+        if let Some(rules) = &mut row.rules {
+            (rules.overflow_step, rules.recheck_at, rules.opened_tier) = Default::default();
+            rules.relaxed_skills.clear();
+        }
+    });
+
+    let row = &cx.conversations[key];
+    let required = required_skills(cx, queue, &row.inbox, row.rules.as_deref());
+    let mut item = cx.router.new_item(queue, priority, joined_at);
     cx.router.boost(&mut item, credit_ms);
-    item.requirements = requirements(cx, queue, &inbox);
+    item.requirements = cx.router.requirements_id(&required);
     cx.conversations.update(key, |row| row.item = item);
 }
 
@@ -163,7 +219,7 @@ pub(super) fn restrict(cx: &mut Context, key: ConversationKey, restriction: Rest
         Restriction::Exclude(agent) => (None, Some(agent), Some(cx.now + TRANSFER_EXCLUSION_MS)),
     };
 
-    let tier = cx.router.due_tier(item, cx.now);
+    let tier = due_tier(cx, &cx.conversations[key]);
     cx.conversations.update(key, |row| {
         (row.item.preferred_agent, row.item.excluded_agent) = (preferred, excluded);
         row.item.tier = tier;
@@ -171,17 +227,22 @@ pub(super) fn restrict(cx: &mut Context, key: ConversationKey, restriction: Rest
     transitions::set_state(cx, key, RoutingState::Queued { restricted_until: until });
 }
 
-/// Applies a queue's new skills and tiers to the conversations that wait in it.
+/// Applies a queue's new skills, tiers and overflow rules to the conversations that wait in it.
 pub(crate) fn reconcile_queue(cx: &mut Context, queue: QueueKey) {
     for key in keys_of(cx.conversations.of_queue(queue, ConversationState::Queued)) {
-        let row = &cx.conversations[key];
-        let (inbox, tier) = (row.inbox.clone(), cx.router.due_tier(&row.item, cx.now));
-        let required = requirements(cx, queue, &inbox);
-        cx.conversations
-            .update(key, |row| (row.item.requirements, row.item.tier) = (required, tier));
-        transitions::restore_position(cx, key);
-        transitions::set_timer(cx, key);
+        refresh_position(cx, key);
     }
+}
+
+/// Computes a queued conversation's skills and tier again, and hands it to the router.
+pub(super) fn refresh_position(cx: &mut Context, key: ConversationKey) {
+    let row = &cx.conversations[key];
+    let tier = due_tier(cx, row);
+    let required = required_skills(cx, row.item.queue, &row.inbox, row.rules.as_deref());
+    let required = cx.router.requirements_id(&required);
+    cx.conversations.update(key, |row| (row.item.requirements, row.item.tier) = (required, tier));
+    transitions::restore_position(cx, key);
+    transitions::set_timer(cx, key);
 }
 
 /// Offers a conversation to the agent whom the router has chosen.

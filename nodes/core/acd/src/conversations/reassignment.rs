@@ -27,7 +27,12 @@ pub(crate) fn review_agents(cx: &mut Context) {
         let is_withdrawn = |offer: &ConversationKey| {
             let item = &cx.conversations[*offer].item;
             !takes_offers
-                || item.preferred_agent.is_none() && agent.membership(item.queue).is_none()
+                || item.preferred_agent.is_none()
+                    && item
+                        .extra_queues
+                        .iter()
+                        .chain([&item.queue])
+                        .all(|it| agent.membership(*it).is_none())
         };
         let mut offers =
             keys_of(cx.conversations.of_agent(agent.name(), ConversationState::Offered));
@@ -62,6 +67,7 @@ pub(crate) fn release_agent(cx: &mut Context, agent: AgentKey) {
 /// Moves the conversations of a queue that is being removed to the current queues of their inboxes.
 /// A conversation whose inbox has no other queue of its channel is closed.
 pub(crate) fn evacuate_queue(cx: &mut Context, queue: QueueKey) {
+    leave_extra_queue(cx, queue);
     let lists = OPEN_STATES.map(|state| keys_of(cx.conversations.of_queue(queue, state)));
     let cause = Cause::automatic("queue-deleted");
 
@@ -81,5 +87,14 @@ pub(crate) fn evacuate_queue(cx: &mut Context, queue: QueueKey) {
                 transitions::write_event(cx, key, state, cause, None);
             }
         }
+    }
+}
+
+/// Takes a queue from the conversations that wait in it only through an `add-queue` rule.
+fn leave_extra_queue(cx: &mut Context, queue: QueueKey) {
+    let guests = cx.conversations.iter().filter(|(_, row)| row.item.extra_queues.contains(&queue));
+    for key in guests.map(|(key, _)| key).collect::<Vec<_>>() {
+        cx.conversations.update(key, |row| row.item.extra_queues.retain(|it| *it != queue));
+        transitions::restore_position(cx, key);
     }
 }

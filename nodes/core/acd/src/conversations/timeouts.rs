@@ -4,9 +4,9 @@ use core_types::v1::ConversationState;
 use router::{MissedOffer, MissedOfferReason};
 
 use super::contact_history::Ending;
-use super::has_turns;
 use super::queueing::{self, Restriction};
 use super::transitions::{self, Cause};
+use super::{flows, has_turns, queue_rules};
 use crate::context::Context;
 use crate::conversation_store::{RoutingState, keys_of};
 use crate::router_state::occupying_channel;
@@ -24,10 +24,12 @@ pub(crate) fn expire_conversation(cx: &mut Context, key: ConversationKey) {
     let state = cx.conversations[key].state;
     if state.until().is_none_or(|until| until > now) {
         open_due_tier(cx, key);
+        queue_rules::run_overflow_step(cx, key);
         return transitions::set_timer(cx, key);
     }
 
     match state {
+        _ if cx.conversations[key].current_flow().is_some() => flows::expire(cx, key),
         RoutingState::Queued { .. } => queueing::restrict(cx, key, Restriction::None),
         RoutingState::Offered { agent, .. } => {
             queueing::miss_offer(cx, key, agent, MissedOfferReason::NoAnswer, "");
@@ -75,7 +77,7 @@ fn expire_unanswered(cx: &mut Context, key: ConversationKey, agent: AgentKey) {
 
 fn open_due_tier(cx: &mut Context, key: ConversationKey) {
     let row = &cx.conversations[key];
-    let tier = cx.router.due_tier(&row.item, cx.now);
+    let tier = queueing::due_tier(cx, row);
     if tier != row.item.tier && matches!(row.state, RoutingState::Queued { .. }) {
         cx.conversations.update(key, |row| row.item.tier = tier);
         transitions::restore_position(cx, key);

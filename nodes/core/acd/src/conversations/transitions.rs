@@ -5,6 +5,7 @@ use router::{ConversationStage, ItemKey, ItemState};
 
 use super::contact_history::{self, Ending};
 use super::has_turns;
+use super::queue_rules::overflow_deadline;
 use crate::context::Context;
 use crate::conversation_store::{OpenConversation, RoutingState};
 use crate::slab_table::{AgentKey, ConversationKey};
@@ -190,6 +191,12 @@ pub(super) fn set_state(cx: &mut Context, key: ConversationKey, state: RoutingSt
         }
         if !state.is_in_queue() {
             row.item.preferred_agent = None;
+            row.item.extra_queues.clear();
+        }
+        // A flow changes only its deadline, so any other change ends it.
+        if let Some(rules) = &mut row.rules {
+            rules.flow.stack.clear();
+            rules.is_flow_due = false;
         }
     });
     restore_position(cx, key);
@@ -233,7 +240,10 @@ pub(super) fn set_timer(cx: &mut Context, key: ConversationKey) {
     let row = &cx.conversations[key];
     let is_queued = matches!(row.state, RoutingState::Queued { .. });
     let tier_at = cx.router.next_tier_at(&row.item).filter(|_| is_queued);
-    let due = [row.state.until(), row.overdue_at, tier_at].into_iter().flatten().min();
+    let due = [row.state.until(), row.overdue_at, tier_at, overflow_deadline(cx, row)]
+        .into_iter()
+        .flatten()
+        .min();
     cx.timers.update(TenantTimer::Conversation(key), cx.conversations.timer_mut(key), due);
 }
 

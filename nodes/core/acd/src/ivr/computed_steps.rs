@@ -4,14 +4,16 @@
 use std::borrow::Cow;
 
 use core_types::dial_policy::{e164_form, is_denied, is_premium_rate};
+use core_types::language_tags;
 use core_types::v1::{ComputedTarget, ComputedTargetKind, FlowSet, Split};
 use expressions::{Error, Value};
 
 use crate::CallId;
 use crate::calls;
+use crate::conditions::matches_pattern;
 use crate::config_document::{Action, Target, action};
 use crate::context::Context;
-use crate::queues::{evaluate, matches_pattern};
+use crate::queues::evaluate;
 use crate::slab_table::CallKey;
 use crate::tenant_limits::VARIABLE_VALUE_BYTES_MAX;
 
@@ -19,7 +21,9 @@ use crate::tenant_limits::VARIABLE_VALUE_BYTES_MAX;
 /// see the call as it was before the step, and if one fails, nothing is set.
 pub(super) fn apply_set_step(cx: &mut Context, key: CallKey, set: &FlowSet) -> Result<(), Error> {
     let set = if set.has_expressions() {
-        Cow::Owned(with_results(cx, key, set)?)
+        let set = with_results(set, &|source| evaluate(cx, Some(key), source))?;
+        check_room(cx, key, &set)?;
+        Cow::Owned(set)
     } else {
         Cow::Borrowed(set)
     };
@@ -43,23 +47,25 @@ pub(super) fn apply_set_step(cx: &mut Context, key: CallKey, set: &FlowSet) -> R
 }
 
 /// Returns the step with each expression replaced by its result.
-fn with_results(cx: &Context, key: CallKey, step: &FlowSet) -> Result<FlowSet, Error> {
+pub(crate) fn with_results(
+    step: &FlowSet,
+    evaluate: &dyn Fn(&str) -> Result<Value, Error>,
+) -> Result<FlowSet, Error> {
     let mut set = step.clone();
     if !set.priority_expr.is_empty() {
-        set.priority = match evaluate(cx, Some(key), &set.priority_expr)? {
+        set.priority = match evaluate(&set.priority_expr)? {
             Value::Integer(priority @ 1..=9) => priority as u32,
             _ => return Err(Error::new("the priority is not from 1 to 9")),
         };
     }
     if !set.language_expr.is_empty() {
-        set.language = evaluate(cx, Some(key), &set.language_expr)?.to_string();
-        if set.language.len() != 2 || !set.language.bytes().all(|it| it.is_ascii_lowercase()) {
-            return Err(Error::new("the language is not a code such as en"));
-        }
+        let tag = language_tags::normalise(&evaluate(&set.language_expr)?.to_string());
+        set.language =
+            tag.ok_or_else(|| Error::new("the language is not a tag such as en or fr-CA"))?;
     }
 
     for variable in &mut set.computed_data {
-        variable.value = evaluate(cx, Some(key), &variable.value)?.to_string();
+        variable.value = evaluate(&variable.value)?.to_string();
         // A variable can be copied into a SIP or HTTP header.
         if variable.value.len() > VARIABLE_VALUE_BYTES_MAX
             || variable.value.contains(char::is_control)
@@ -70,7 +76,10 @@ fn with_results(cx: &Context, key: CallKey, step: &FlowSet) -> Result<FlowSet, E
             return Err(Error::new(reason));
         }
     }
+    Ok(set)
+}
 
+fn check_room(cx: &Context, key: CallKey, set: &FlowSet) -> Result<(), Error> {
     let unset = Default::default();
     let attributes = cx.calls[key].attributes.as_deref().unwrap_or(&unset);
     let names = set.data.iter().chain(&set.computed_data).map(|it| &it.name);
@@ -78,7 +87,7 @@ fn with_results(cx: &Context, key: CallKey, step: &FlowSet) -> Result<FlowSet, E
     if attributes.variables.len() + added > attributes.variables_max() {
         return Err(Error::new("the call would have too many variables"));
     }
-    Ok(set)
+    Ok(())
 }
 
 /// Returns an action with its destination, if an expression names it.
@@ -108,7 +117,7 @@ pub(super) fn resolve_action<'a>(
 
 /// Returns the number to dial. A caller can influence it, so an external one is checked and dialled in
 /// E.164 form, in which a number has only one spelling.
-fn allowed_number(
+pub(super) fn allowed_number(
     cx: &Context,
     computed: &ComputedTarget,
     number: String,
@@ -135,7 +144,7 @@ fn allowed_number(
 }
 
 /// Returns the action of the branch that a call takes, or `None` if it continues with the next step.
-pub(super) fn split_branch<'a>(
+pub(crate) fn split_branch<'a>(
     split: &'a Split,
     call: CallId,
     flow: &str,

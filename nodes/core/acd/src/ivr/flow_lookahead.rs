@@ -119,7 +119,7 @@ pub(super) fn fallback_destination(cx: &Context<impl IvrHooks>, key: CallKey) ->
 /// Returns true if an action takes the caller to a queue, a phone, a callback or voicemail.
 pub(super) fn is_destination(action: &Action) -> bool {
     match action {
-        Action::MoveTo(_) | Action::CallBack(_) => true,
+        Action::MoveTo(_) | Action::CallBack(_) | Action::ScheduledCallback(_) => true,
         Action::Forward(target) => !matches!(target.kind, Some(Target::Flow(_)) | None),
         _ => false,
     }

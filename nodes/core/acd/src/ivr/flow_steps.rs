@@ -7,6 +7,7 @@ use core_types::v1::flow_step::Kind as ActionKind;
 use core_types::v1::{FlowStep, Question, RecordingAction, Speech, StepRecord};
 use expressions::Error;
 
+use super::callback_steps::take_callback;
 use super::computed_steps::{apply_set_step, resolve_action, split_branch};
 use super::dtmf_input::handle_question_digit;
 use super::http_lookups::start_lookup;
@@ -44,6 +45,7 @@ const STEP_END: u16 = u16::MAX - 1;
 pub(super) fn execute_step(cx: &mut Context<impl IvrHooks>, key: CallKey, step: &FlowStep) -> bool {
     debug_assert!(cx.calls.is_in_flow(key), "the call must be in a flow");
 
+    note_executed_step(cx, key);
     discard_unwanted_type_ahead(cx, key, step);
     if fall_back_if_unspeakable(cx, key, step) {
         return false;
@@ -109,6 +111,14 @@ pub(super) fn execute_step(cx: &mut Context<impl IvrHooks>, key: CallKey, step: 
     false
 }
 
+fn note_executed_step(cx: &mut Context, key: CallKey) {
+    if let Some(steps) = &mut cx.out.executed_steps
+        && let Some(execution) = &cx.calls[key].execution
+    {
+        steps.insert((execution.flow.to_string(), execution.step.into()));
+    }
+}
+
 /// Executes an `ask` step. Returns false if a key that was typed ahead has been used instead.
 fn ask_question(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Question) -> bool {
     unmask_type_ahead(cx.parts.ivr_mut(), &mut cx.calls, key, question);
@@ -157,6 +167,10 @@ pub(super) fn execute_flow_action(cx: &mut Context<impl IvrHooks>, key: CallKey,
         Err(error) => return fail_step(cx, key, &error),
     };
     let action = &*action;
+
+    if take_callback(cx, key, action) {
+        return;
+    }
 
     // These actions keep the call in this flow, so its type-ahead stays where it is.
     match action {

@@ -23,7 +23,7 @@ use crate::slab_table::CallKey;
 /// The intents of a confirmation, whose phrases are built in for each language.
 pub(super) const YES: &str = "yes";
 pub(super) const NO: &str = "no";
-/// The languages in which workers understand yes and no. The built-in prompts speak the same ones.
+/// The languages in which workers of every release understand yes and no.
 const UNDERSTOOD_LANGUAGES: [&str; 4] = ["de", "en", "fr", "ru"];
 const YES_KEY: char = '1';
 const NO_KEY: char = '2';
@@ -65,9 +65,11 @@ fn reply_parts(is_dtmf_only: bool) -> impl Iterator<Item = String> {
 /// Returns false if the caller must reply to a confirmation with keys, because yes and no are not
 /// understood in their language.
 pub(super) fn accepts_spoken_reply(cx: &Context, call: &Call) -> bool {
-    let language = spoken_language(cx, call);
+    let tag = spoken_language(cx, call);
+    let language = core_types::language_tags::primary(&tag);
     !Feature::SpeechDialogue.is_enabled(cx.cluster_version)
-        || UNDERSTOOD_LANGUAGES.contains(&language.split('-').next().unwrap_or_default())
+        || UNDERSTOOD_LANGUAGES.contains(&language)
+        || language == "es" && Feature::LanguageTags.is_enabled(cx.cluster_version)
 }
 
 impl Call {

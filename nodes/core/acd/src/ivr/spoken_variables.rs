@@ -3,7 +3,9 @@
 
 use cluster_version::Feature;
 use core_types::v1::flow_step::Kind as ActionKind;
-use core_types::v1::{FlowStep, SpeechPart, SpokenAs};
+use core_types::v1::{FlowStep, PromptTranslation, SpeechPart, SpokenAs};
+use core_types::{SENTENCE_CHARS_MAX, TextPiece, language_tags, text_pieces};
+use expressions::Error;
 use spoken_values::{Locale, SpokenValue, ValueError};
 
 use super::IvrHooks;
@@ -22,6 +24,8 @@ pub(super) enum UnspokenVariable {
     Invalid(ValueError),
     /// The variable should be a caller's name but is not. A greeting works without it.
     NoName,
+    /// A text cannot be filled in.
+    Text(Error),
 }
 
 /// Returns the announcement part that reads a variable aloud, such as `=money:12.50 EUR`. The
@@ -31,6 +35,11 @@ pub(super) fn spoken_variable(
     key: CallKey,
     part: &SpeechPart,
 ) -> Result<String, UnspokenVariable> {
+    if !part.text.is_empty() {
+        return sentence(cx, key, &part.text)
+            .map(|it| format!("=say:{it}"))
+            .map_err(UnspokenVariable::Text);
+    }
     let call = &cx.calls[key];
     let format = SpokenAs::WORDS.iter().find(|word| word.value == part.spoken);
     let format = format.ok_or(UnspokenVariable::Invalid(ValueError::UnknownFormat))?.word;
@@ -49,13 +58,53 @@ pub(super) fn spoken_variable(
     }
     let centre_language = if cx.centre.language.is_empty() { "en" } else { &cx.centre.language };
     let call_language = caller_details::language_of(cx, call);
+    // The previous release knows the conventions neither of Spanish nor of a tag with a region.
+    let is_known = |tag: &str| {
+        Feature::LanguageTags.is_enabled(cx.cluster_version) || tag.len() <= 2 && tag != "es"
+    };
     let locale = Locale {
-        languages: [centre_language, &call_language],
+        languages: [centre_language, &call_language]
+            .map(|it| if is_known(it) { it } else { "und" }),
         country: &cx.centre.country,
         utc_offset: &|instant| business_hours::offset(cx.zone.as_ref(), instant),
     };
     let value = SpokenValue::parse(format, value, &locale).map_err(UnspokenVariable::Invalid)?;
     Ok(format!("={format}:{value}"))
+}
+
+/// Returns a text in the call's language, with the values of its variables.
+fn sentence(cx: &Context, key: CallKey, texts: &[PromptTranslation]) -> Result<String, Error> {
+    let call = &cx.calls[key];
+    let language = caller_details::language_of(cx, call);
+    let text = fill_text(texts, [&language, &cx.centre.language], &|name| {
+        let is_secret = call.variables().any(|it| it.name == name && it.secret);
+        let value = caller_details::variable_value(cx, call, name).filter(|_| !is_secret);
+        value.or(match name {
+            "caller" => Some(call.caller()),
+            "number" => Some(&call.number),
+            _ => None,
+        })
+    })?;
+    match text.chars().count() <= SENTENCE_CHARS_MAX {
+        true => Ok(text.replace(char::is_control, " ")),
+        false => Err(Error::new(format!("it has more than {SENTENCE_CHARS_MAX} characters"))),
+    }
+}
+
+/// Returns the text for a customer's and the tenant's language, with each `{NAME}` replaced.
+pub(crate) fn fill_text<'a>(
+    texts: &[PromptTranslation],
+    languages: [&str; 2],
+    value_of: &dyn Fn(&str) -> Option<&'a str>,
+) -> Result<String, Error> {
+    let text = language_tags::choose(texts, |it| &it.language, languages).map_or("", |it| &it.text);
+    let filled = text_pieces(text).map(|piece| match piece {
+        TextPiece::Words(words) => Ok(words),
+        TextPiece::Variable(name) => {
+            value_of(name).ok_or_else(|| Error::new(format!("the variable {name} is not set")))
+        }
+    });
+    filled.collect()
 }
 
 /// Takes the step's fallback and returns true if the step cannot read one of its variables
@@ -93,6 +142,7 @@ fn speech_error(cx: &Context, key: CallKey, step: &FlowStep) -> Option<String> {
     };
     speech.parts.iter().filter(|part| part.prompt.is_empty()).find_map(|part| {
         let cause = match spoken_variable(cx, key, part).err()? {
+            UnspokenVariable::Text(error) => return Some(format!("cannot say the text: {error}")),
             UnspokenVariable::Invalid(error) => error.to_string(),
             UnspokenVariable::Missing if step.otherwise.is_some() => "it is not set".to_owned(),
             UnspokenVariable::Missing | UnspokenVariable::NoName => return None,

@@ -132,7 +132,7 @@ pub(super) fn join_queue(cx: &mut Context<impl CallHooks>, key: CallKey, queue: 
     let entry = new_queue_entry(cx, key, queue, now);
     cx.calls.set_queue_entry(key, Some(entry), &mut cx.router);
     cx.calls[key].state = CallState::Waiting;
-    inherit_callback(cx, key, queue);
+    inherit_callback(cx, key, queue, None);
     waiting_calls::enqueue(cx, key);
     schedule_wait_sample(cx, key, queue);
     if cx.router[queue].policy.leave_rule().is_some() {
@@ -466,6 +466,10 @@ pub(crate) fn transfer_to_queue(
     let previous_queue = cx.calls[key].queue();
     cx.calls.set_queue_entry(key, None, &mut cx.router);
     cx.calls[key].state = CallState::Waiting;
+    // A flow that has dialled one of the tenant's own numbers would otherwise repeat that step in the queue.
+    if Feature::FlowEndsAtOwnNumber.is_enabled(cx.cluster_version) {
+        cx.calls[key].execution = None;
+    }
     enter_queue(cx, key, queue);
     if cx.calls.is_queued(key) {
         let (return_to, until) = waiting_calls::transfer_exclusion(cx, queue, return_to);

@@ -5,7 +5,7 @@ use cluster_version::Feature;
 use core_types::v1::SegmentKind;
 use router::{AssignmentStage, Offer};
 
-use super::call_queueing::{is_full, new_queue_entry};
+use super::call_queueing::{is_full, move_to_queue, new_queue_entry};
 use crate::agents::{self, AgentHooks};
 use crate::call_store::{
     CallState, CallbackRequest, ConnectedParty, DesiredLegState, ReleaseReason, RingingLeg,
@@ -17,8 +17,10 @@ use crate::context::Context;
 use crate::figures::{self, VisitEnd};
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::CallOutcome;
+use crate::tenant_limits::CALLBACK_AHEAD_MS_MAX;
 use crate::{
-    CallId, Name, announcements, call_legs, call_timeline, call_timers, statistics, waiting_calls,
+    CallId, Name, Timestamp, announcements, call_legs, call_timeline, call_timers, statistics,
+    waiting_calls,
 };
 
 pub(crate) fn request_callback(
@@ -61,19 +63,45 @@ pub(crate) fn begin_callback(
     }
 
     let expires = cx.now.saturating_add(policy.expiry_ms);
-    let request =
-        CallbackRequest { number: number.to_owned(), attempts: 0, deferred_until: None, expires };
     cx.router[queue].counts.callbacks_asked += 1;
-    convert_to_callback(cx, key, queue, Box::new(request));
+    convert_to_callback(cx, key, queue, new_request(number, expires));
     Ok(CommandAccepted)
 }
 
-/// Checks that a queue accepts a callback for a customer who has not called, and returns the request.
+/// Turns a call in a flow into a callback of any queue, whether that is open or not. Without a `number`, the caller
+/// ID is called.
+pub(crate) fn schedule_callback(
+    cx: &mut Context<impl CallHooks>,
+    key: CallKey,
+    queue: QueueKey,
+    number: Option<&str>,
+    at: Timestamp,
+) -> Result<(), CommandRejection> {
+    let call = &cx.calls[key];
+    if call.placed_by.is_some() || call.waiting_agent().is_some() {
+        return wrong_state("a call with an agent on it cannot become a callback");
+    }
+    let e164 = number.or(call.caller_e164.as_deref()).filter(|it| it.starts_with('+'));
+    let request = check_new_callback(cx, queue, number.unwrap_or(call.caller()), e164, at)?;
+
+    if cx.calls.is_queued(key) {
+        move_to_queue(cx, key, queue);
+        cx.router[queue].counts.callbacks_asked += 1;
+        convert_to_callback(cx, key, queue, request);
+    } else {
+        cx.calls[key].state = CallState::Waiting;
+        enqueue_new_callback(cx, key, queue, request);
+    }
+    Ok(())
+}
+
+/// Checks that a queue accepts a callback that is due `at` or later, and returns the request.
 pub(crate) fn check_new_callback(
     cx: &Context,
     queue: QueueKey,
     number: &str,
     e164: Option<&str>,
+    at: Timestamp,
 ) -> Result<Box<CallbackRequest>, CommandRejection> {
     check_length(cx, number)?;
     let row = &cx.router[queue];
@@ -90,14 +118,44 @@ pub(crate) fn check_new_callback(
         return wrong_state("the queue is full; try again later");
     }
 
+    let at = at.max(cx.now);
+    if at > cx.now + CALLBACK_AHEAD_MS_MAX {
+        return invalid("the callback's time is more than 30 days away");
+    }
+    let opens = row.next_opening(at);
+    if has_scheduled_callbacks(cx) {
+        let Some(due) = opens.filter(|opens| *opens <= at + CALLBACK_AHEAD_MS_MAX) else {
+            return wrong_state("the queue stays closed for more than 30 days; try again later");
+        };
+        let mut request = new_request(number, due.saturating_add(policy.expiry_ms));
+        if due > cx.now {
+            (request.scheduled_for, request.deferred_until) = (Some(at), Some(due));
+        }
+        return Ok(request);
+    }
+
     let expires = cx.now.saturating_add(policy.expiry_ms);
-    if row.next_opening(cx.now).is_none_or(|opens| opens >= expires) {
+    if opens.is_none_or(|opens| opens >= expires) {
         return wrong_state(
             "the queue is closed, and the callback would expire before it opens; try again later",
         );
     }
+    Ok(new_request(number, expires))
+}
+
+pub(crate) fn has_scheduled_callbacks(cx: &Context) -> bool {
+    Feature::ScheduledCallbacks.is_enabled(cx.cluster_version)
+}
+
+fn new_request(number: &str, expires: Timestamp) -> Box<CallbackRequest> {
     let number = number.to_owned();
-    Ok(Box::new(CallbackRequest { number, attempts: 0, deferred_until: None, expires }))
+    Box::new(CallbackRequest {
+        number,
+        attempts: 0,
+        deferred_until: None,
+        expires,
+        scheduled_for: None,
+    })
 }
 
 /// Adds a new call without legs to a queue as a callback. The queue's `join` rules do not apply,
@@ -151,11 +209,13 @@ fn convert_to_callback(
     }
     cx.router.dequeue(key);
     figures::end_visit(cx, key, VisitEnd::Callback);
-    inherit_callback(cx, key, queue);
+    inherit_callback(cx, key, queue, Some(&request.number));
     cx.calls.set_callback(key, Some(request), &mut cx.router);
     let entry = cx.calls.dequeued_entry_mut(key, &cx.router);
     entry.earlier_callback = None;
     entry.announce_at = Box::default();
+    // Overflow rules count the time in which agents could have taken the call.
+    entry.step_at = entry.step_at.filter(|_| !entry.is_scheduled());
     waiting_calls::enqueue(cx, key);
     let call = &mut cx.calls[key];
     call.called_back = true;
@@ -201,15 +261,21 @@ pub(crate) fn cancel_callback(
 }
 
 /// Cancels the pending callbacks of a caller who has rung in again, and gives their queue
-/// position to the new call, together with the variables of an API request.
-pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, queue: QueueKey) {
+/// position to the new call, together with the variables of an API request. `new_number` is set if
+/// that call becomes a callback itself.
+pub(super) fn inherit_callback(
+    cx: &mut Context<impl CallHooks>,
+    key: CallKey,
+    queue: QueueKey,
+    new_number: Option<&str>,
+) {
     let caller = cx.calls[key].caller().clone();
     if caller.is_empty() {
         return;
     }
     let others = cx.router[queue].callbacks_of(&caller).filter(|other| *other != key);
     for old in others.collect::<Vec<_>>() {
-        if cx.calls[old].state != CallState::Waiting {
+        if cx.calls[old].state != CallState::Waiting || !is_replaced(cx, old, new_number) {
             continue;
         }
         let entry = cx.calls.queue_entry(old);
@@ -230,6 +296,22 @@ pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, q
         entry.earlier_callback = request
             .map(|request| Box::new(CallbackRequest { deferred_until: None, ..*request }))
             .or(entry.earlier_callback.take());
+    }
+}
+
+/// Returns true if a call with the same caller ID replaces a pending callback. Colleagues who share a caller ID enter
+/// different numbers, and an appointment gives no place in today's queue.
+fn is_replaced(cx: &Context, old: CallKey, new_number: Option<&str>) -> bool {
+    let call = &cx.calls[old];
+    let entry = cx.calls.queue_entry(old);
+    let Some(request) = entry.callback.as_deref().filter(|_| has_scheduled_callbacks(cx)) else {
+        return true;
+    };
+    let is_caller_id =
+        |number: &str| **call.caller() == *number || call.caller_e164.as_deref() == Some(number);
+    match new_number {
+        Some(new) => new == request.number || is_caller_id(new) && is_caller_id(&request.number),
+        None => is_caller_id(&request.number) && !entry.is_scheduled(),
     }
 }
 
@@ -261,7 +343,10 @@ pub(super) fn dial_callback(
     call_timeline::begin_ring(cx, key, &ConnectedParty::External(number.clone()));
 
     // A callback that the API has requested came through no DID, which it could present.
-    let caller_id = cx.calls[key].requested_by().map(|_| calls::tenant_caller_id(cx));
+    let caller_id = match cx.router[queue].policy.document.caller_id.as_str() {
+        "" => cx.calls[key].requested_by().map(|_| calls::tenant_caller_id(cx)),
+        of_queue => Some(of_queue.into()),
+    };
     let leg = call_legs::dial_customer(cx, key, number, caller_id);
 
     // The agent is reserved now, so that the customer does not wait again after answering.

@@ -55,7 +55,8 @@ pub(super) fn evict_if_closed(cx: &mut Context<impl CallHooks>, call: CallKey) {
     let Some(row) = cx.calls.get(call).filter(|row| row.state == CallState::Waiting) else {
         return;
     };
-    let queue = row.active_queue_entry().map(|entry| &cx.router[entry.queue]);
+    let entry = row.active_queue_entry().filter(|entry| !entry.is_scheduled());
+    let queue = entry.map(|entry| &cx.router[entry.queue]);
     if let Some(queue) = queue.filter(|queue| queue.evicts_callers()) {
         let action = queue.policy.closed_action();
         execute_action(cx, call, RoutingActionContext::Queued, &action);
@@ -67,7 +68,11 @@ pub(super) fn evict_if_closed(cx: &mut Context<impl CallHooks>, call: CallKey) {
 pub(super) fn resume_callbacks(cx: &mut Context, key: QueueKey) {
     let next_at =
         cx.router[key].policy.callback().map(|policy| cx.now.saturating_add(policy.retry_ms));
+    let now = cx.now;
     update_waiting_callbacks(cx, key, |request| {
+        if let Some(at) = request.scheduled_for {
+            return request.deferred_until = Some(at).filter(|at| *at > now);
+        }
         let due = next_at.filter(|_| request.attempts > 0);
         request.deferred_until = request.deferred_until.zip(due).map(|(a, b)| a.min(b));
     });

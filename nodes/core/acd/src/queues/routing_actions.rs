@@ -171,6 +171,7 @@ fn execute_queued_action(cx: &mut Context<impl CallHooks>, key: CallKey, action:
         | Action::Call(_)
         | Action::ReturnToFlow(_)
         | Action::Computed(_)
+        | Action::ScheduledCallback(_)
         | Action::Recording(_) => {}
         Action::CallBack(name) => {
             execute_queued_action(cx, key, &Action::MoveTo(name.clone()));
@@ -242,7 +243,7 @@ pub(super) fn apply_leave_rule(cx: &mut Context<impl CallHooks>, key: QueueKey) 
         // Skip a call that no longer exists. Handling an earlier call in this loop can end
         // another call from the same caller.
         let Some(row) = cx.calls.get(call) else { continue };
-        let entry = row.active_queue_entry().filter(|entry| entry.queue == key);
+        let entry = row.active_queue_entry().filter(|it| it.queue == key && !it.is_scheduled());
         if entry.is_some_and(|entry| leaves(entry.requirements)) && row.state == CallState::Waiting
         {
             execute_action(cx, call, RoutingActionContext::Queued, &action);

@@ -6,8 +6,8 @@ use std::fmt;
 use cluster_version::Feature;
 use core_types::number_spellings;
 use core_types::v1::Condition;
-use expressions::{Error, Value};
-use router::{AgentAvailability, AvailabilityCounts, RequirementsId, SkillLevel};
+use expressions::Error;
+use router::{RequirementsId, SkillLevel};
 
 use super::expression_facts::evaluate;
 use super::skilled_staff::counted_skills;
@@ -15,7 +15,8 @@ use super::wait_estimate::estimate_uncalibrated;
 use crate::call_store::Call;
 use crate::caller_details;
 use crate::caller_id_lookup::FORWARDED_FROM;
-use crate::config_document::{self, Action, AgentStateSet, JoinRule};
+use crate::conditions::{self, counts_agents, matches_pattern};
+use crate::config_document::{self, Action, JoinRule};
 use crate::context::Context;
 use crate::slab_table::{CallKey, QueueKey};
 
@@ -113,19 +114,7 @@ pub(super) fn leaving_calls(
 }
 
 fn expression_holds(cx: &Context, call: Option<CallKey>, when: &Condition) -> Result<bool, Error> {
-    if when.expr.is_empty() {
-        return Ok(true);
-    }
-    match evaluate(cx, call, &when.expr)? {
-        Value::Boolean(holds) => Ok(holds),
-        Value::Integer(_) | Value::Decimal(_) | Value::Text(_) => {
-            Err(Error::new("the result is not a boolean"))
-        }
-    }
-}
-
-fn counts_agents(when: &Condition) -> bool {
-    when.nobody.is_some() || when.waiting_per_agent_over_percent > 0
+    conditions::expression_holds(when, |source| evaluate(cx, call, source))
 }
 
 /// Evaluates the parts of a condition that concern a queue's load, and its agents who have `skills`.
@@ -135,28 +124,9 @@ fn load_condition_holds(
     when: &Condition,
     skills: &[SkillLevel],
 ) -> bool {
-    let queue = &cx.router[key];
-    let waiting = queue.queued_count() as u64;
-    if when.waiting_over > 0 && waiting <= u64::from(when.waiting_over) {
-        return false;
-    }
-    if when.some_wait && waiting == 0 {
-        return false;
-    }
-    if when.estimate_over_seconds > 0 {
-        let estimate = estimate_uncalibrated(cx, key);
-        let over = u64::from(when.estimate_over_seconds) * 1000;
-        if estimate.is_none_or(|estimate| estimate.high_ms <= over) {
-            return false;
-        }
-    }
-
-    let agents = cx.router.count_members(key, skills);
-    let per_agent = u64::from(when.waiting_per_agent_over_percent);
-    if per_agent > 0 && waiting * 100 <= per_agent * u64::from(agents.logged_in()) {
-        return false;
-    }
-    !when.nobody.is_some_and(|staff| has_matching_agent(&agents, staff))
+    let over = u64::from(when.estimate_over_seconds) * 1000;
+    conditions::load_holds(cx, key, when, skills)
+        && (over == 0 || estimate_uncalibrated(cx, key).is_some_and(|it| it.high_ms > over))
 }
 
 /// Evaluates the parts of a condition that concern the caller, flow variables and opening hours.
@@ -183,7 +153,7 @@ fn call_condition_holds(cx: &Context, key: CallKey, when: &Condition) -> bool {
                 .is_some_and(|caller| caller.name == when.caller))
         && when.kept.iter().all(variable_matches)
         && (when.forwarded_from.is_empty() || is_forwarded_from(call, &when.forwarded_from))
-        && hours_condition_holds(cx, when)
+        && conditions::calendar_holds(cx, when)
 }
 
 /// Returns true if one of these numbers or prefixes forwarded the call. The gateway and the directory
@@ -200,31 +170,5 @@ fn holds_without_call(cx: &Context, when: &Condition) -> bool {
         && when.caller.is_empty()
         && when.kept.is_empty()
         && when.forwarded_from.is_empty()
-        && hours_condition_holds(cx, when)
-}
-
-fn hours_condition_holds(cx: &Context, when: &Condition) -> bool {
-    let is_open = |name: &str| {
-        cx.schedules.opening_hours().get(name).is_none_or(|hours| hours.is_open(cx.now))
-    };
-    (when.closed.is_empty() || !is_open(&when.closed))
-        && (when.open.is_empty() || is_open(&when.open))
-}
-
-/// Matches a value against a pattern, ignoring case. A trailing `*` matches any suffix.
-pub(crate) fn matches_pattern(value: &str, pattern: &str) -> bool {
-    let (value, pattern) = (value.to_lowercase(), pattern.to_lowercase());
-    pattern.strip_suffix('*').map_or(value == pattern, |prefix| value.starts_with(prefix))
-}
-
-fn has_matching_agent(agents: &AvailabilityCounts, staff: AgentStateSet) -> bool {
-    let tested = [
-        (staff.ready, AgentAvailability::Ready),
-        (staff.not_ready, AgentAvailability::NotReady),
-        (staff.wrap_up, AgentAvailability::WrapUp),
-        (staff.ringing, AgentAvailability::Reserved),
-        (staff.talking, AgentAvailability::Handling),
-        (staff.unreachable, AgentAvailability::Unreachable),
-    ];
-    tested.into_iter().any(|(counts, availability)| counts && agents.of(availability) > 0)
+        && conditions::calendar_holds(cx, when)
 }

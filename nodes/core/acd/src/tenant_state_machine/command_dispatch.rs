@@ -112,6 +112,7 @@ impl Tenant {
 
             // Conversations.
             Kind::ApplyConversationUpdates(batch) => conversations::apply_updates(cx, batch),
+            Kind::AdvanceTextFlows(flows) => conversations::advance_flows(cx, flows),
             Kind::UpdateTextPresence(update) => conversations::update_presence(cx, &update),
             Kind::ControlConversation(request) => conversations::control_conversation(cx, request),
 

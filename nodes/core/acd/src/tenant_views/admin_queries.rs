@@ -311,7 +311,9 @@ impl TenantView<'_> {
             return Vec::new();
         }
         let limit = if limit == 0 { usize::MAX } else { limit as usize };
-        let queued = queue.items_in_order().into_iter().take(limit).zip(1..);
+        // The scheduled callbacks come last, and have no position yet.
+        let queued =
+            queue.items_in_order().into_iter().take(limit.min(queue.queued_count())).zip(1..);
         queued
             .map(|((_, call), position)| {
                 let estimate =

@@ -225,6 +225,7 @@ fn live_conversation(cx: &Context, row: &OpenConversation) -> LiveConversation {
         follow_up_ms: row.follow_up_at.or(returns_at).unwrap_or_default(),
         customer_away: row.is_customer_away,
         agent_on_call,
+        flow: row.current_flow().unwrap_or_default().to_owned(),
     }
 }
 

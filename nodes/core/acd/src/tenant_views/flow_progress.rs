@@ -16,6 +16,8 @@ pub struct FlowProgress {
     pub steps: Vec<StepRecord>,
     /// The call variables, with secret values masked.
     pub variables: Vec<CallVariable>,
+    /// Why steps have failed.
+    pub notices: Vec<String>,
     /// What the flow waits for, and at which step. It is `None` once the call has left the IVR.
     pub waiting: Option<(FlowWait, StepRecord)>,
 }
@@ -48,8 +50,9 @@ impl Tenant {
             CallState::Ended { record } => Some(call.with_timeline(record)),
             _ => call.attributes.as_deref().map(CallAttributes::to_call_record),
         };
-        let (steps, variables) = record.map(|it| (it.steps, it.kept)).unwrap_or_default();
-        FlowProgress { steps, variables, waiting: waiting_step(&self.cx, key) }
+        let (steps, variables, notices) =
+            record.map(|it| (it.steps, it.kept, it.notices)).unwrap_or_default();
+        FlowProgress { steps, variables, notices, waiting: waiting_step(&self.cx, key) }
     }
 }
 

@@ -98,7 +98,7 @@ fn documents() -> Vec<Document> {
         documents.push(Document::Skill(Skill { name: skill(index) }));
         documents.push(Document::Inbox(Box::new(Inbox {
             name: format!("inbox-{index}"),
-            route: Some(InboxRoute { queue: "mail".to_owned() }),
+            route: Some(InboxRoute { queue: "mail".to_owned(), flow: String::new() }),
             skills: vec![RequiredSkill { skill: skill(index), level: 50 }],
             ..Inbox::default()
         })));

@@ -164,7 +164,7 @@ impl RandomScenario {
         *self.reply_counts.entry(reply_text).or_default() += 1;
 
         if let Err(violation) = self.tenant.check() {
-            panic!("{violation}");
+            panic!("{violation}, after {entry:?}");
         }
         if is_rejected_early(&reply) {
             assert_eq!(

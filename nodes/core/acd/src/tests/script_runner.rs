@@ -271,6 +271,8 @@ impl GoldenScriptRunner {
                     leg,
                     tenure: owner_epoch,
                     number,
+                    is_incomplete: settings.contains_key("incomplete"),
+                    is_recording_notice: false,
                 }));
             }
             ["speak", leg] => self.report_speech(leg, None, &settings),

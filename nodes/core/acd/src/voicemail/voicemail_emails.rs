@@ -7,10 +7,10 @@
 use cluster_version::Feature;
 use core_types::v1::{
     ExternalServiceRequest, MailRecord, MailState, Mailbox, ReportEmailResult, VoicemailEmailOrder,
-    VoicemailEmailStatus,
+    VoicemailEmailStatus, VoicemailState,
 };
 
-use super::{HasVoicemail, set_voicemail_timer};
+use super::{HasVoicemail, set_voicemail_timer, write_voicemail_record};
 use crate::business_hours::offset;
 use crate::caller_details;
 use crate::caller_id_lookup::CALLER_NAME;
@@ -22,6 +22,9 @@ use crate::state_machine_output::RecordKind;
 use crate::tenant_limits::{
     EMAIL_ATTEMPT_MS, EMAIL_ERROR_CHARS_MAX, EMAIL_RETRY_PERIOD_MS, email_backoff_ms,
 };
+
+/// Marks the recipient that is an inbox, which gets its voicemails with the retries of an e-mail.
+const INBOX_PREFIX: &str = "inbox ";
 
 /// Returns one pending e-mail for each recipient of the mailbox.
 pub(super) fn emails_for(cx: &Context, mailbox: &Mailbox) -> Vec<VoicemailEmailStatus> {
@@ -41,7 +44,10 @@ pub(super) fn emails_for(cx: &Context, mailbox: &Mailbox) -> Vec<VoicemailEmailS
         due_ms,
         ..VoicemailEmailStatus::default()
     };
-    to.into_iter().flatten().map(email).collect()
+    let owner = cx.document("Queue", &mailbox.queue).and_then(queue);
+    let inbox = owner.map(|it| &it.voicemail_inbox).filter(|it| !it.is_empty());
+    let inbox = inbox.map(|name| format!("{INBOX_PREFIX}{name}"));
+    to.into_iter().flatten().chain(&inbox).map(email).collect()
 }
 
 /// Returns the name that a voicemail e-mail shows for a known caller, or an empty string. The
@@ -119,6 +125,7 @@ fn email_request(
         sounds: voicemail.audio_files.clone(),
         caller_name: voicemail.caller_name.clone(),
         call_language: voicemail.language.clone(),
+        inbox: email.to.strip_prefix(INBOX_PREFIX).unwrap_or_default().to_owned(),
     };
     Some(ExternalServiceRequest {
         ask: email.ask,
@@ -155,6 +162,17 @@ pub(crate) fn handle_email_result(
     match payload.state() {
         MailState::Waiting => retry_email_later(cx, payload.message, index, &payload.why),
         state => finish_email(cx, payload.message, index, state, &payload.why),
+    }
+
+    // The conversation is now the work, so the mailbox must not ask for it too.
+    let is_new = cx.parts.voicemail().rows()[&payload.message].state == VoicemailState::New;
+    if is_new && payload.state() == MailState::Sent && payload.to.starts_with(INBOX_PREFIX) {
+        let done = cx.parts.voicemail_mut().change_state(
+            payload.message,
+            VoicemailState::Done,
+            String::new(),
+        );
+        done?.iter().for_each(|it| write_voicemail_record(cx, payload.message, it, &payload.to));
     }
     send_emails(cx);
     set_voicemail_timer(cx);

@@ -50,8 +50,19 @@ impl sounds_server::Sounds for AudioService {
         let mut chunks = request.into_inner();
         let first = chunks.message().await?.unwrap_or_default();
         let extension = first.extension.clone();
+        let is_exported = first.is_exported;
         let chunks = stream::iter([Ok(first)]).chain(chunks);
         let mut bytes = collect_chunks(chunks, api_types::SOUND_FILE_BYTES_MAX).await?;
+        // Decoding would normalise the volume again, and so change the hash.
+        if is_exported && let Some(clip) = audio::parse_stored_wav(&bytes) {
+            let sound = self
+                .audio_store
+                .save(audio::encode_wav(&clip))
+                .await
+                .map_err(Status::unavailable)?;
+            return Ok(Response::new(StoredAudioFile { sound, length_ms: clip.length_ms() }));
+        }
+
         audio::add_missing_header(&mut bytes, &extension);
         let share = scope.tenant_or_default().display_name();
         let decoded = self.dispatcher.run_for_audio(share, DecodeAudio(bytes.into()));
@@ -108,8 +119,12 @@ impl sounds_server::Sounds for AudioService {
         &self,
         request: Request<SpeakNameRequest>,
     ) -> Result<Response<Self::SpeakNameStream>, Status> {
-        let SpeakNameRequest { name, language, tenant_number } = request.into_inner();
-        if !api_types::is_speakable_name(&name) {
+        let SpeakNameRequest { name, language, tenant_number, is_sentence } = request.into_inner();
+        let is_valid = match is_sentence {
+            true => (1..=api_types::SENTENCE_CHARS_MAX).contains(&name.chars().count()),
+            false => api_types::is_speakable_name(&name),
+        };
+        if !is_valid {
             return Err(Status::invalid_argument(
                 "the text is not a valid caller name for text-to-speech (TTS)",
             ));

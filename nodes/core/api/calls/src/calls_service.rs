@@ -5,7 +5,9 @@ use std::sync::Arc;
 use api_types::TenantName;
 use auth::AuthenticatedUser;
 use node::{acd_proto_conversion::id_to_hex, random_u64, rbac::requester_name};
-use node_api::{access_control::TenantAccessLevel, tenant_scope::TenantScope};
+use node_api::{
+    access_control::TenantAccessLevel, request_times::RequestTimes, tenant_scope::TenantScope,
+};
 use prost::Message as _;
 use proto::v1::{
     CallVariable, OriginateCall, PlaceCallRequest, PlacedCall, calls_server::Calls, command::Kind,
@@ -34,6 +36,8 @@ impl Calls for CallsService {
         let querier = &self.0.querier;
         let mut request = request.into_inner();
         request.agent = querier.resolve_login_name(&scope, request.agent).await;
+        let times = RequestTimes::new(&querier.shards, scope.tenant_or_default());
+        request.at_ms = times.future("at", &request.at, request.at_ms).await?;
         let mut command = originate_command(request, by, own_name)?;
 
         if command.queue.is_empty() {
@@ -86,13 +90,20 @@ fn originate_command(
     by: String,
     own_name: Option<String>,
 ) -> Result<OriginateCall, Status> {
-    let PlaceCallRequest { mut agent, queue, to, variables, auto_answer, request_id, .. } = request;
+    let PlaceCallRequest {
+        mut agent, queue, to, variables, auto_answer, request_id, at_ms, ..
+    } = request;
     if agent.is_empty() && queue.is_empty() {
         agent = own_name.clone().unwrap_or_default();
     }
     if agent.is_empty() == queue.is_empty() {
         return Err(Status::invalid_argument(
             "set either agent, to place a call, or queue, to request a callback",
+        ));
+    }
+    if at_ms != 0 && queue.is_empty() {
+        return Err(Status::invalid_argument(
+            "at is the time of a callback; set queue instead of agent",
         ));
     }
     if to.trim().is_empty() {
@@ -127,7 +138,8 @@ fn originate_command(
         command.request_digest = digest(&request_id, &command.encode_to_vec());
         command.request_key = digest(&request_id, command.by.as_bytes());
     }
-    Ok(command)
+    // A time such as `+2h` differs in a repeated request, so it is not part of the digest.
+    Ok(OriginateCall { at_ms, ..command })
 }
 
 /// Hashes an idempotency key with other data. The result is never 0, which means "no key".

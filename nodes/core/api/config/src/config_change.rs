@@ -306,6 +306,7 @@ impl ConfigManager {
         let (changes, mut warnings) = (mem::take(&mut plan.changes), mem::take(&mut plan.warnings));
         warnings.extend(self.missing_secrets(mem::take(&mut plan.secrets)).await);
         warnings.extend(Box::pin(self.prompt_voice_warnings(&plan.upserts)).await);
+        warnings.extend(Box::pin(self.missing_audio_warnings(&plan.upserts)).await);
         warnings.extend(self.inbox_warnings(&plan.upserts));
         let etag = if options.dry_run { String::new() } else { mem::take(&mut plan.etag) };
         let mut reply = ApplyReply { version, changes, warnings, etag, errors: Vec::new() };

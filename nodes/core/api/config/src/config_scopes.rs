@@ -36,7 +36,10 @@ pub(crate) fn authorize_change(
     let removals = plan.removals.iter().map(|key| (key.clone(), None));
     for (key, after) in upserts.chain(removals).filter(|(key, _)| key.kind.is_user_kind()) {
         let name = format!("{} {}", key.kind.name, key.name);
-        let (change, _) = scopes_of_kind(key.kind.name);
+        let change = match scopes_of_kind(key.kind.name) {
+            (Scope::Tables, _) if Scope::Config.is_granted(scopes) => Scope::Config,
+            (change, _) => change,
+        };
         require_scopes(scopes, &[change], &format!("change {name}"))?;
 
         let before = current.get(&key).map(|document| &**document);
@@ -50,6 +53,7 @@ fn scopes_of_kind(kind: &str) -> (Scope, Scope) {
     match kind.to_ascii_lowercase().as_str() {
         "agent" | "team" | "group" | "role" | "routingprofile" => (Scope::Users, Scope::UsersRead),
         "webhook" => (Scope::Webhooks, Scope::WebhooksRead),
+        "table" | "switch" => (Scope::Tables, Scope::TablesRead),
         _ => (Scope::Config, Scope::ConfigRead),
     }
 }
@@ -242,6 +246,9 @@ mod tests {
             (all, centre("public_url: https://b.example"), unscoped),
             (all, centre("embed_origins: [https://b.example]"), unscoped),
             (all, "kind: Group\nname: staff\nrole: supervisor\n".to_owned(), unscoped),
+            ("tables", "kind: Table\nname: vip\n".to_owned(), ""),
+            ("config", "kind: Table\nname: vip\n".to_owned(), ""),
+            ("tables", "kind: Flow\nname: main\nsteps: [hang-up]\n".to_owned(), "the scope config"),
             ("config", agent(""), "the scope users"),
             ("users", agent("title: Anna"), ""),
             ("users", agent("password: long-enough"), "voicemail"),

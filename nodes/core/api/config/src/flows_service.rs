@@ -16,12 +16,15 @@ use node::{
     shard_router::ShardRouter,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
-use node_api::{grpc_errors::not_loaded_status, tenant_scope::TenantScope};
+use node_api::{
+    cluster_querier::ClusterQuerier, grpc_errors::not_loaded_status, tenant_scope::TenantScope,
+};
 use prost::Message as _;
 use proto::v1::{
-    FlowTestEvent, FlowTestInput, MatchSentencesRequest, MatchSentencesResponse,
-    MatchSentencesTask, MeaningStatus, PreviewSpeechRequest, SentenceMatch, SpeechTask,
-    TaskPriority, TestFlowReply, TestFlowRequest, WorkerCapability, flows_server,
+    FlowTestEvent, FlowTestInput, ListQueuesRequest, ListSchedulesRequest, MatchSentencesRequest,
+    MatchSentencesResponse, MatchSentencesTask, MeaningStatus, PreviewSpeechRequest, SentenceMatch,
+    SpeechTask, TaskPriority, TestFlowReply, TestFlowRequest, WorkerCapability, flows_server,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use simulator::what_if_analysis::{
     FlowWait, IvrTestCall, IvrTraceEntry, IvrTraceEvent, SENTENCE_CHARS_MAX, add_test_number,
@@ -48,6 +51,13 @@ const GRAMMAR_BYTES_MAX: usize = 256 << 10;
 /// The sentences of a test call that have been matched as in a real call.
 type Matches = Vec<(MatchSentencesRequest, SentenceMatch)>;
 
+/// The schedules and queues that have been closed manually, each with the end of its closure.
+#[derive(Clone, Default)]
+struct ManualClosures {
+    schedules: Vec<(String, u64)>,
+    queues: Vec<(String, u64)>,
+}
+
 /// The implementation of the `Flows` gRPC service.
 pub(crate) struct FlowsService {
     shards: ShardRouter,
@@ -71,6 +81,30 @@ impl FlowsService {
             Status::resource_exhausted("another IVR flow is being tested; try again")
         })?;
         permit.run(work).await
+    }
+
+    async fn manual_closures(&self, tenant: TenantName<&str>) -> Result<ManualClosures, Status> {
+        let querier = ClusterQuerier { shards: self.shards.clone() };
+        let scope = TenantScope::for_tenant(tenant);
+        let schedules = PeerQuery::Schedules(ListSchedulesRequest::default());
+        let mut replies = querier.query_all(&scope, schedules).await?;
+        replies.extend(
+            querier.query_all(&scope, PeerQuery::Queues(ListQueuesRequest::default())).await?,
+        );
+
+        let mut closures = ManualClosures::default();
+        for reply in replies {
+            match reply {
+                PeerQueryResult::Schedules(list) => closures
+                    .schedules
+                    .extend(list.schedules.into_iter().map(|it| (it.name, it.closed_until_ms))),
+                PeerQueryResult::Queues(list) => closures
+                    .queues
+                    .extend(list.queues.into_iter().map(|it| (it.name, it.closed_until_ms))),
+                _ => {}
+            }
+        }
+        Ok(closures)
     }
 
     /// Matches sentences on a worker that has an embeddings service, or else by their phrases.
@@ -109,6 +143,7 @@ impl flows_server::Flows for FlowsService {
         };
         let stored = self.shards.queries().read_local_directory(read).await.flatten();
         let (cluster_version, stored) = stored.ok_or_else(not_loaded_status)?;
+        let closures = self.manual_closures(tenant).await?;
 
         // A simulation cannot wait for a worker, so it is repeated with the worker's results. Each
         // round settles at least the first open sentence.
@@ -121,7 +156,9 @@ impl flows_server::Flows for FlowsService {
             let stored = Arc::clone(&stored);
             let author = ConfigSubmitter::within(tenant.wire_name(), &units);
             let (request, known) = (request.clone(), matches.clone());
-            let simulation = move || simulate(&stored, cluster_version, &author, request, known);
+            let closures = closures.clone();
+            let simulation =
+                move || simulate(&stored, cluster_version, &author, request, known, closures);
             let (reply, pending) = self.run_limited(simulation).await??;
             if pending.is_empty() || !uses_meaning {
                 return Ok(Response::new(reply));
@@ -161,10 +198,9 @@ impl flows_server::Flows for FlowsService {
             let message = format!("the text must have 1 to {PROMPT_CHARS_MAX} characters");
             return Err(Status::invalid_argument(message));
         }
-        if language.len() != 2 || !language.bytes().all(|letter| letter.is_ascii_lowercase()) {
-            let message = "the language must be an ISO 639-1 code, such as en or de";
-            return Err(Status::invalid_argument(message));
-        }
+        let language = api_types::language_tags::normalise(&language).ok_or_else(|| {
+            Status::invalid_argument("the language must be a BCP 47 tag, such as en or fr-CA")
+        })?;
         self.dispatcher
             .check(WorkerCapability::Tts, TaskPriority::Background)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
@@ -241,6 +277,7 @@ fn simulate(
     author: &ConfigSubmitter,
     request: TestFlowRequest,
     matches: Matches,
+    closures: ManualClosures,
 ) -> Result<(TestFlowReply, Vec<MatchSentencesRequest>), Status> {
     let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from } = request;
     let tenant = author.tenant().unwrap_or_default();
@@ -278,7 +315,19 @@ fn simulate(
     let forwarded_from =
         config::e164_number(&store, tenant, &forwarded_from).unwrap_or(forwarded_from);
 
-    let call = IvrTestCall { number, caller, caller_normal, forwarded_from, at, matches };
+    let still_closed = |closures: Vec<(String, u64)>| {
+        closures.into_iter().filter(|(_, until_ms)| *until_ms > at).map(|(name, _)| name).collect()
+    };
+    let call = IvrTestCall {
+        number,
+        caller,
+        caller_normal,
+        forwarded_from,
+        at,
+        matches,
+        closed_schedules: still_closed(closures.schedules),
+        closed_queues: still_closed(closures.queues),
+    };
     let mut walk = walk_flow(documents, call, inputs)
         .map_err(|rejection| Status::failed_precondition(rejection.to_string()))?;
     let steps = &walk.progress.steps;
@@ -372,6 +421,7 @@ mod tests {
             &ConfigSubmitter::Tenant(tenant.to_owned()),
             request,
             Matches::new(),
+            ManualClosures::default(),
         )
         .map(|(reply, _)| reply)
     }

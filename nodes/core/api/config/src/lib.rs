@@ -1,5 +1,5 @@
 //! The gRPC services that change the configuration: documents, drafts of IVR flows, secrets, alert
-//! settings and staffing. Other API crates make their changes through the [`ConfigManager`].
+//! settings, switches and staffing. Other API crates make their changes through the [`ConfigManager`].
 
 mod alerts_service;
 mod config_apply;
@@ -25,13 +25,14 @@ mod retention_warnings;
 mod secret_destinations;
 mod secrets_service;
 mod staffing_service;
+mod switches_service;
 pub mod user_changes;
 
 use node::NodeContext;
 use proto::v1::{
     alerts_server::AlertsServer, document_changes_server::DocumentChangesServer,
     flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer, secrets_server::SecretsServer,
-    staffing_server::StaffingServer,
+    staffing_server::StaffingServer, switches_server::SwitchesServer,
 };
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
@@ -40,7 +41,7 @@ use crate::{
     alerts_service::AlertsService, config_manager::ConfigManager,
     document_changes_service::DocumentChangesService, flow_drafts_service::FlowDraftsService,
     flows_service::FlowsService, secrets_service::SecretsService,
-    staffing_service::StaffingService,
+    staffing_service::StaffingService, switches_service::SwitchesService,
 };
 
 /// Adds this crate's services and background tasks to a node, and returns the node's one
@@ -57,6 +58,7 @@ pub fn add_services(
     routes.add_service(AlertsServer::new(AlertsService(manager.clone())));
     routes.add_service(DocumentChangesServer::new(DocumentChangesService(manager.clone())));
     routes.add_service(FlowDraftsServer::new(FlowDraftsService(manager.clone())));
+    routes.add_service(SwitchesServer::new(SwitchesService(manager.clone())));
 
     let staffing = StaffingService { config: manager.clone() };
     tasks.spawn(staffing.clone().end_expired_assignments());

@@ -1,17 +1,48 @@
-//! Warns about text prompts that no text-to-speech (TTS) voice can speak.
+//! Warns about prompts whose audio is missing, and about texts that no text-to-speech (TTS) voice can speak.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
-use api_types::TenantName;
+use api_types::{TenantName, language_tags};
 use node::{
     directory::{DEFAULT_LANGUAGE, Directory},
     task_dispatcher::TtsLanguages,
 };
-use proto::v1::{Document, DocumentError, Prompt, document::Kind};
+use proto::v1::{Document, DocumentError, PromptTranslation, document::Kind};
+use tokio::time::{Instant, timeout_at};
 
 use crate::config_manager::ConfigManager;
 
+/// How long a change waits for other nodes to say whether they have its recordings.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
+
 impl ConfigManager {
+    /// Warns about each prompt that names a recording which the cluster lacks.
+    pub(crate) async fn missing_audio_warnings(&self, upserts: &[Document]) -> Vec<DocumentError> {
+        let deadline = Instant::now() + SEARCH_TIMEOUT;
+        let mut warnings = Vec::new();
+        for document in upserts {
+            let Some(Kind::Prompt(prompt)) = &document.kind else { continue };
+            for wording in prompt.wordings.iter().filter(|it| !it.sound.is_empty()) {
+                if timeout_at(deadline, self.audio_store.length_ms(&wording.sound)).await
+                    == Ok(None)
+                {
+                    warnings.push(DocumentError {
+                        document: format!("Prompt {}", prompt.name),
+                        field: "sound".to_owned(),
+                        message: "this cluster does not have the recording, so callers will hear two tones".to_owned(),
+                        allowed: "`file: NAME.wav`; `cordctl flow export` copies prompts with their audio".to_owned(),
+                        ..DocumentError::default()
+                    });
+                    break;
+                }
+            }
+        }
+        warnings
+    }
+
     /// Returns the warnings for the new and changed prompts of a configuration change.
     pub(crate) async fn prompt_voice_warnings(&self, upserts: &[Document]) -> Vec<DocumentError> {
         let tenants: BTreeSet<TenantName> = prompts(upserts).map(|it| it.0.into_owned()).collect();
@@ -49,10 +80,10 @@ fn warnings(
         }
     }
 
-    let mut prompts_by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for (tenant, prompt) in prompts(upserts) {
+    let mut prompts_by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (tenant, name, wordings) in prompts(upserts) {
         let tenant_language = tenant_languages.get(&tenant.into_owned()).map_or("", String::as_str);
-        let texts = prompt.wordings.iter().filter(|wording| wording.sound.is_empty());
+        let texts = wordings.iter().filter(|wording| wording.sound.is_empty());
         let reasons: BTreeSet<String> = texts
             .filter_map(|wording| {
                 let choices = [wording.language.as_str(), tenant_language];
@@ -61,11 +92,11 @@ fn warnings(
             })
             .collect();
         for reason in reasons {
-            prompts_by_reason.entry(reason).or_default().push(&prompt.name);
+            prompts_by_reason.entry(reason).or_default().push(name.clone());
         }
     }
 
-    let warning = |(reason, names): (String, Vec<&str>)| {
+    let warning = |(reason, names): (String, Vec<String>)| {
         let (first, others) = names.split_first()?;
         let texts = match others.len() {
             0 => "this text".to_owned(),
@@ -73,7 +104,7 @@ fn warnings(
             count => format!("this text or those of {count} other prompts"),
         };
         Some(DocumentError {
-            document: format!("Prompt {first}"),
+            document: first.clone(),
             field: "text".to_owned(),
             message: format!("callers will not hear {texts}, because {reason}"),
             ..DocumentError::default()
@@ -91,7 +122,9 @@ fn missing_voice(voices: &TtsLanguages, language: &str) -> Option<String> {
              speech engine and set --tts-url"
                 .to_owned(),
         ),
-        TtsLanguages::Only(languages) => (!languages.contains(language)).then(|| {
+        TtsLanguages::Only(languages) => (!languages.contains(language)
+            && !languages.contains(language_tags::primary(language)))
+        .then(|| {
             format!(
                 "the text-to-speech engine has no voice for the language {language}; upload a \
                  recording, or add a voice to --tts-voices"
@@ -100,17 +133,26 @@ fn missing_voice(voices: &TtsLanguages, language: &str) -> Option<String> {
     }
 }
 
-/// Returns each prompt with its tenant.
-fn prompts(documents: &[Document]) -> impl Iterator<Item = (TenantName<&str>, &Prompt)> {
-    documents.iter().filter_map(|document| match &document.kind {
-        Some(Kind::Prompt(prompt)) => Some((TenantName::new(&document.tenant), prompt)),
-        _ => None,
+/// Returns the tenant, the kind and name, and the wordings of each prompt, and of each flow that has texts.
+fn prompts(
+    documents: &[Document],
+) -> impl Iterator<Item = (TenantName<&str>, String, Vec<&PromptTranslation>)> {
+    documents.iter().filter_map(|document| {
+        let (name, wordings): (_, Vec<_>) = match document.kind.as_ref()? {
+            Kind::Prompt(it) => (format!("Prompt {}", it.name), it.wordings.iter().collect()),
+            Kind::Flow(it) => {
+                let parts = it.steps.iter().flat_map(|step| step.speech_parts());
+                (format!("Flow {}", it.name), parts.flat_map(|part| &part.text).collect())
+            }
+            _ => return None,
+        };
+        (!wordings.is_empty()).then(|| (TenantName::new(&document.tenant), name, wordings))
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::{Centre, PromptTranslation};
+    use proto::v1::{Centre, Prompt};
 
     use super::*;
 

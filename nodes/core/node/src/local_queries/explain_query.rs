@@ -26,7 +26,12 @@ impl LocalReplicaQueries {
         let info =
             call.and_then(|it| it.info).or_else(|| call_record(&records).map(ended_call_info));
         if info.is_some() {
-            let explanation = CallExplanation { info, records, conversation: None };
+            let read = move |state: &acd::Tenant, _: TenantName<&str>| {
+                state.view_at(now_ms).waiting_reason(id)
+            };
+            let waiting_reason =
+                self.read_tenant_as_leader(tenant, read).await?.unwrap_or_default();
+            let explanation = CallExplanation { info, records, conversation: None, waiting_reason };
             return Ok(PeerQueryResult::Explain(explanation));
         }
 
@@ -48,7 +53,11 @@ impl LocalReplicaQueries {
         if conversation.is_none() && records.is_empty() {
             return Ok(not_found());
         }
-        Ok(PeerQueryResult::Explain(CallExplanation { info: None, records, conversation }))
+        Ok(PeerQueryResult::Explain(CallExplanation {
+            records,
+            conversation,
+            ..Default::default()
+        }))
     }
 }
 

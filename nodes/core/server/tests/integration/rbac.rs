@@ -290,6 +290,8 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ("[Monitor calls]", &["Admin/MonitorCall", "Admin/FollowAgent", "Admin/StopMonitoring"]),
     ("Open and close schedules", &["Admin/SwitchSchedule", "Admin/SwitchQueue"]),
     ("View [alerts]", &["Alerts/ListAlerts", "Alerts/GetAlertSettings"]),
+    ("View [switches]", &["Switches/ListSwitches"]),
+    ("Turn switches on and off", &["Switches/SetSwitch"]),
     ("Change alert thresholds", &["Alerts/SetAlertSettings"]),
     (
         "Keep their own saved reports",

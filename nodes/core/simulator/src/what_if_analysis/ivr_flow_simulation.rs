@@ -1,6 +1,8 @@
 //! Simulates one caller's path through an IVR flow and reports the prompts, the caller's input and the
 //! destination. Phones that the flow rings never answer, so its no-answer branches are followed.
 
+mod flow_tests;
+
 use std::collections::VecDeque;
 
 use acd::{
@@ -8,15 +10,19 @@ use acd::{
     LegInstruction, StateMachineOutput, Tenant,
 };
 use core_types::v1::{
-    AdvanceClock, AttachGateway, ConfirmLeg, EndAnnouncement, EndLeg, EndRecording, EndVoiceBot,
-    FlowTestInput, HearAudio, IntentExplanation, MatchSentencesRequest, MatchSentencesResponse,
-    MeaningStatus, Number, OfferCall, PressDigits, RecognitionResult, RecognizeSpeech,
-    RecordingEnd, ReportHttpLookup, ReportSpeech, SentenceMatch, SetClusterVersion, command::Kind,
-    play_audio::Announcement,
+    AdvanceClock, AttachGateway, CloseQueue, CloseSchedule, ConfirmLeg, EndAnnouncement, EndLeg,
+    EndRecording, EndVoiceBot, FlowTestInput, HearAudio, IntentExplanation, MatchSentencesRequest,
+    MatchSentencesResponse, MeaningStatus, Number, OfferCall, PressDigits, RecognitionResult,
+    RecognizeSpeech, RecordingEnd, ReportHttpLookup, ReportSpeech, SentenceMatch,
+    SetClusterVersion, command::Kind, play_audio::Announcement,
 };
 
 use super::acd_commands::{GATEWAY, INCARNATION};
 use crate::Timestamp;
+
+pub use flow_tests::{
+    FlowTest, FlowTestResult, QueueStaffing, TestInput, TestStart, run_flow_test,
+};
 
 /// Maximum length of a sentence that the simulated caller says.
 pub const SENTENCE_CHARS_MAX: usize = 500;
@@ -48,6 +54,10 @@ pub struct IvrTestCall {
     pub at: Timestamp,
     /// The results of the `pending_match` requests of earlier runs of this call.
     pub matches: Vec<(MatchSentencesRequest, SentenceMatch)>,
+    /// The schedules that have been closed manually.
+    pub closed_schedules: Vec<String>,
+    /// The queues that have been closed manually.
+    pub closed_queues: Vec<String>,
 }
 
 /// The state of a test call that is advanced one input at a time.
@@ -142,6 +152,10 @@ struct IvrFlowSimulator {
     /// Whether the dialled number rings a specific agent before its queue.
     direct: bool,
     end_reason: Option<String>,
+    /// The queue or the agent for whom a voicemail has been left.
+    mailbox: Option<String>,
+    /// The legs of other calls that ring an agent.
+    other_rings: Vec<(u64, u32)>,
     trace: Vec<IvrTraceEntry>,
 }
 
@@ -226,10 +240,13 @@ enum StepOutcome {
 
 impl IvrFlowSimulator {
     fn start(documents: Vec<Document>, test_call: IvrTestCall) -> Result<Self, CommandRejection> {
-        let IvrTestCall { number, caller, caller_normal, forwarded_from, at, matches } = test_call;
-        let direct = documents
-        .iter()
-        .any(|document| matches!(document, Document::Number(it) if it.name == number && !it.agent.is_empty()));
+        let mut simulation = Self::new(test_call.at)?;
+        simulation.configure(1, documents, &test_call)?;
+        simulation.offer(test_call)?;
+        Ok(simulation)
+    }
+
+    fn new(at: Timestamp) -> Result<Self, CommandRejection> {
         let mut simulation = Self {
             steps_left: STEPS_MAX,
             tenant: Tenant::new(),
@@ -242,10 +259,12 @@ impl IvrFlowSimulator {
             is_prompted: true,
             recording: None,
             recognition: None,
-            matches,
+            matches: Vec::new(),
             ringing: Vec::new(),
-            direct,
+            direct: false,
             end_reason: None,
+            mailbox: None,
+            other_rings: Vec::new(),
             trace: Vec::new(),
         };
         simulation.apply(Kind::SetRules(SetClusterVersion { version: acd::LATEST_VERSION }))?;
@@ -254,9 +273,40 @@ impl IvrFlowSimulator {
             incarnation: INCARNATION,
             sip: GATEWAY.to_owned(),
         }))?;
-        simulation
-            .apply(acd::configuration(1, documents.into_iter().map(with_ready_agent).collect()))?;
-        simulation.apply(Kind::OfferCall(OfferCall {
+        Ok(simulation)
+    }
+
+    fn configure(
+        &mut self,
+        version: u64,
+        documents: Vec<Document>,
+        call: &IvrTestCall,
+    ) -> Result<(), CommandRejection> {
+        let rings_agent = |it: &Document| matches!(it, Document::Number(it) if it.name == call.number && !it.agent.is_empty());
+        self.direct = documents.iter().any(rings_agent);
+        self.apply(acd::configuration(
+            version,
+            documents.into_iter().map(with_ready_agent).collect(),
+        ))?;
+
+        let until_ms = self.now + 2 * CALL_DURATION_MS_MAX;
+        for schedule in call.closed_schedules.iter().cloned() {
+            self.apply(Kind::CloseSchedule(CloseSchedule {
+                schedule,
+                until_ms,
+                by: String::new(),
+            }))?;
+        }
+        for queue in call.closed_queues.iter().cloned() {
+            self.apply(Kind::CloseQueue(CloseQueue { queue, until_ms, by: String::new() }))?;
+        }
+        Ok(())
+    }
+
+    fn offer(&mut self, test_call: IvrTestCall) -> Result<(), CommandRejection> {
+        let IvrTestCall { number, caller, caller_normal, forwarded_from, matches, .. } = test_call;
+        self.matches = matches;
+        self.apply(Kind::OfferCall(OfferCall {
             call: CALL,
             gateway: GATEWAY.to_owned(),
             incarnation: INCARNATION,
@@ -268,12 +318,12 @@ impl IvrFlowSimulator {
         }))?;
         // Confirm the caller's leg, as a gateway would. The ACD rejects this if the IVR flow has
         // already ended the call, which is harmless.
-        let _ = simulation.apply(Kind::ConfirmLeg(ConfirmLeg {
+        let _ = self.apply(Kind::ConfirmLeg(ConfirmLeg {
             call: CALL,
             leg: CALLER,
             ..ConfirmLeg::default()
         }));
-        Ok(simulation)
+        Ok(())
     }
 
     /// Runs the call until its flow waits for an input, and returns when that wait times out.
@@ -302,7 +352,8 @@ impl IvrFlowSimulator {
                 self.is_prompted = true;
                 self.add_trace_entry(IvrTraceEvent::PromptsPlayed { parts, language });
             }
-            let end = EndAnnouncement { call: CALL, leg: CALLER, tenure: 0, number };
+            let end =
+                EndAnnouncement { call: CALL, leg: CALLER, number, ..EndAnnouncement::default() };
             let _ = self.apply(Kind::EndSpeech(end));
             return StepOutcome::Advanced;
         }
@@ -437,8 +488,15 @@ impl IvrFlowSimulator {
         let entry =
             CommandEntry { at: self.now, id, acknowledged_below: id.number, trace: None, command };
         let reply = self.tenant.apply(entry, &mut self.out).map(drop);
+
         for (_, order) in std::mem::take(&mut self.out.orders) {
             let Some(want) = order.want else { continue };
+            if order.call != CALL {
+                self.other_rings.extend(
+                    matches!(want, LegInstruction::Ring(_)).then_some((order.call, order.leg)),
+                );
+                continue;
+            }
             if let Some(HearAudio { announcement, record, recognize, .. }) = want.audio_sources() {
                 if order.leg == CALLER {
                     self.recognition = recognize;
@@ -459,7 +517,14 @@ impl IvrFlowSimulator {
                 _ => {}
             }
         }
-        self.out.records.clear();
+
+        for record in self.out.records.drain(..) {
+            if let Some(acd::RecordKind::Message(it)) =
+                record.kind.filter(|_| self.mailbox.is_none())
+            {
+                self.mailbox = (it.call == CALL).then(|| [it.queue, it.agent].concat());
+            }
+        }
         self.out.requests.clear();
         reply
     }

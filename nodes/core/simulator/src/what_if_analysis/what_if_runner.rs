@@ -181,6 +181,7 @@ impl WhatIfRunner<'_> {
                     leg: order.leg,
                     tenure: 0,
                     number: announced.number,
+                    ..Default::default()
                 };
                 self.pending_commands.push_back(Kind::EndSpeech(end));
             }

@@ -23,7 +23,7 @@ fn documents(chats: u32) -> Vec<Document> {
         }
     }
     let queue = Queue { name: "web".into(), channel: Channel::Chat.into(), ..Queue::default() };
-    let route = Some(InboxRoute { queue: "web".into() });
+    let route = Some(InboxRoute { queue: "web".into(), flow: String::new() });
     let inbox = Inbox { name: "website".into(), route, ..Inbox::default() };
     documents.extend([Document::Queue(queue.into()), Document::Inbox(inbox.into())]);
     documents

@@ -134,9 +134,18 @@ impl TenantHub {
         let (mut receipts, mut outage) = (Receipts::new(), OutageLog::default());
         loop {
             let read = |tenant: &acd::Tenant, _: u64| {
-                (tenant.conversation_position(), tenant.has_inboxes())
+                (
+                    tenant.conversation_position(),
+                    tenant.has_inboxes(),
+                    !tenant.due_text_flows(1).is_empty(),
+                )
             };
-            let Ok((position, has_inboxes)) = self.read_shard(read).await else { return };
+            let Ok((position, has_inboxes, has_due_flows)) = self.read_shard(read).await else {
+                return;
+            };
+            if has_due_flows {
+                self.has_due_flows.notify_one();
+            }
             if !has_inboxes && !self.is_in_use() {
                 return;
             }
@@ -221,6 +230,7 @@ impl TenantHub {
             match kind {
                 ConversationUpdateKind::CustomerMessage | ConversationUpdateKind::CustomerLeft => {
                     watchers.stop_typing(conversation, Side::Customer);
+                    self.has_due_flows.notify_one();
                 }
                 ConversationUpdateKind::Reply => watchers.stop_typing(conversation, Side::Agent),
                 ConversationUpdateKind::Erased => woken.push(conversation),

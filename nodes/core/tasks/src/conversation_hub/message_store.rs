@@ -83,7 +83,7 @@ impl ConversationHubs {
             .ok_or_else(|| Status::not_found(missing))
     }
 
-    pub(super) async fn tenant_by_number(&self, number: u32) -> Result<ConversationTenant, Status> {
+    pub(crate) async fn tenant_by_number(&self, number: u32) -> Result<ConversationTenant, Status> {
         let found = self.find_tenant(move |row| row.number == number).await?;
         found.ok_or_else(|| Status::unavailable("this node does not know the tenant; try again"))
     }

@@ -64,7 +64,9 @@ impl Sender {
                 | ConversationMessageKind::Note
                 | ConversationMessageKind::Forward,
             ) => Self::Agent,
-            _ if new.inbox_type() == InboxType::Api => Self::ApiInbox,
+            _ if matches!(new.inbox_type(), InboxType::Api | InboxType::Voicemail) => {
+                Self::ApiInbox
+            }
             _ => Self::Visitor,
         }
     }

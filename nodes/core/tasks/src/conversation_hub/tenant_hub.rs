@@ -24,6 +24,7 @@ pub(super) struct TenantHub {
     pub(super) pending: Mutex<PendingMessages>,
     /// Starts the next batch before the next poll is due.
     pub(super) has_pending: Notify,
+    pub(super) has_due_flows: Notify,
     pub(super) uploads: UploadBudget,
     pub(super) cache: Mutex<MessageCache>,
     pub(super) watchers: Mutex<Watchers>,
@@ -39,6 +40,7 @@ impl TenantHub {
             tenant,
             pending: Mutex::default(),
             has_pending: Notify::new(),
+            has_due_flows: Notify::new(),
             uploads: UploadBudget::default(),
             cache: Mutex::default(),
             watchers: Mutex::default(),
@@ -54,6 +56,7 @@ impl TenantHub {
             () = Box::pin(self.commit_batches()) => {}
             _ = Box::pin(self.follow_shard()) => {}
             _ = Box::pin(self.follow_presence()) => {}
+            _ = Box::pin(self.run_flows()) => {}
         }
         lock(&self.node.running).remove(&self.tenant);
         self.has_stopped.send_replace(true);

@@ -40,12 +40,15 @@ pub(super) async fn run(
     }
 
     let info = response.info.unwrap_or_default();
-    let explanation = json_object! { response => info: Flatten = info, records };
+    let explanation =
+        json_object! { response => info: Flatten = info, records, waiting_reason: OmitEmpty };
 
     output.show(&explanation, |page| {
         call_command::draw_summary(page, &info);
         page.line("");
-        if response.records.is_empty() {
+        if let Some(reason) = non_empty(&response.waiting_reason) {
+            page.line(format!("The call waits, because {}.", crate::terminal_text::sanitize(reason)));
+        } else if response.records.is_empty() {
             page.line("No routing decisions were found: the call is still waiting, or its records have expired.");
         }
         record_lines(&response.records).for_each(|line| page.line(line));

@@ -2,19 +2,24 @@
 //! simulates a call through it, tests its speech menus, or manages its draft.
 
 mod caller_inputs;
+mod flow_check;
 mod flow_drafts;
+mod flow_export;
+mod flow_tree;
 mod menu_test;
 mod menu_test_report;
 mod sentence_matching;
+mod test_files;
 
 use std::{collections::BTreeMap, path::PathBuf};
 
+use api_types::TenantName;
 use clap::{Args, Subcommand};
 use config::{ConfigSubmitter, DocumentStore};
 use proto::v1::{
-    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, FlowTestInput,
-    GetStatusRequest, IntentExplanation, Question, RecognitionResult, Speech, action,
-    admin_client::AdminClient, document, flow_step, record, target,
+    CallOutcome, CallRecord, Document, FlowTestInput, GetStatusRequest, IntentExplanation,
+    ListQueuesRequest, ListSchedulesRequest, RecognitionResult, admin_client::AdminClient,
+    document, record,
 };
 use serde::Serialize;
 use simulator::what_if_analysis::{
@@ -75,6 +80,7 @@ pub(crate) enum FlowCommand {
     ///
     /// No real call is placed. The simulation stops when the call joins a queue. The simulation
     /// ignores current agent states and assumes that every agent is logged in but never answers.
+    /// Switches and manual closures count. To give the answer of a lookup, use `cordctl flow check`.
     ///
     /// JSON output is an array with one object for each event of the simulated call, with these
     /// fields:
@@ -135,6 +141,8 @@ pub(crate) enum FlowCommand {
     /// - `results`: Each sentence with its `action` (`routed`, `confirmed` or `rejected`), `intent`
     ///   and `explanation`.
     Test(menu_test::MenuTestArgs),
+    Check(flow_check::CheckArgs),
+    Export(flow_export::ExportArgs),
     #[command(subcommand)]
     Draft(flow_drafts::DraftCommand),
 }
@@ -157,6 +165,8 @@ cordctl flow try front --at sunday --dtmf 1             # simulate a Sunday call
 cordctl flow try front -f menu.yaml --caller +493012345
 cordctl flow try front --say billing --say yes          # speak, then confirm
 cordctl flow test front sentences.csv                   # measure the speech menu
+cordctl flow check -f centre/ --tests tests/            # validate and test without a cluster
+cordctl flow export promoted/ front                     # with its sub-flows, prompts and audio
 cordctl flow stats front --from monday
 cordctl flow draft list
 cordctl flow draft show front
@@ -181,11 +191,17 @@ impl_to_json! { RecognitionResult as it =>
 
 pub(crate) async fn run(
     request: FlowCommand,
-    cluster: &mut ClusterConnection,
+    cluster: impl Fn() -> Result<ClusterConnection, CliError>,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
+    if let FlowCommand::Check(args) = &request {
+        return flow_check::run(args, output);
+    }
+    let cluster = &mut cluster()?;
     match request {
-        FlowCommand::Show { name } => show(&name, cluster, output).await,
+        FlowCommand::Check(args) => flow_check::run(&args, output),
+        FlowCommand::Export(args) => flow_export::run(args, cluster, output).await,
+        FlowCommand::Show { name } => flow_tree::show(&name, cluster, output).await,
         FlowCommand::Counts { name, from } => {
             let zone = if from.is_local() {
                 let request = GetStatusRequest::default();
@@ -205,14 +221,17 @@ pub(crate) async fn run(
             let forwarded_from = forwarded_from.unwrap_or_default();
             let zone = Some(config::tenant_zone(&store, &tenant)).filter(|zone| !zone.is_empty());
             let at = at.map(|at| at.future_ms(zone.unwrap_or("UTC")));
+            let at = at.unwrap_or_else(now_ms);
+            let closures = manual_closures(&tenant, at, cluster).await?;
+
             let test_call = IvrTestCall {
                 number: number.unwrap_or(name),
                 caller_normal: config::e164_number(&store, &tenant, &caller).unwrap_or_default(),
                 caller,
                 forwarded_from: config::e164_number(&store, &tenant, &forwarded_from)
                     .unwrap_or(forwarded_from),
-                at: at.unwrap_or_else(now_ms),
-                matches: Vec::new(),
+                at,
+                ..closures
             };
             let events = simulate(&documents, test_call, &inputs.0, cluster).await?;
             let events: Vec<FlowEventView> = events.into_iter().map(FlowEventView::from).collect();
@@ -226,6 +245,38 @@ pub(crate) async fn run(
             })
         }
     }
+}
+
+/// Returns a test call with the schedules and queues that are still closed manually at its time.
+async fn manual_closures(
+    tenant: &str,
+    at: u64,
+    cluster: &mut ClusterConnection,
+) -> Result<IvrTestCall, CliError> {
+    let is_closed = |owner: &str, until_ms: u64| {
+        TenantName::new(owner) == TenantName::new(tenant) && until_ms > at
+    };
+    let schedules = cluster
+        .send("flow try", ListSchedulesRequest::default(), AdminClient::list_schedules)
+        .await?
+        .schedules;
+    let queues = cluster
+        .send("flow try", ListQueuesRequest::default(), AdminClient::list_queues)
+        .await?
+        .queues;
+    Ok(IvrTestCall {
+        closed_schedules: schedules
+            .into_iter()
+            .filter(|it| is_closed(&it.tenant, it.closed_until_ms))
+            .map(|it| it.name)
+            .collect(),
+        closed_queues: queues
+            .into_iter()
+            .filter(|it| is_closed(&it.tenant, it.closed_until_ms))
+            .map(|it| it.name)
+            .collect(),
+        ..IvrTestCall::default()
+    })
 }
 
 impl FlowSource {
@@ -424,181 +475,5 @@ fn count_call(ended: &CallRecord, flow: &str, steps: &mut BTreeMap<u32, IvrStepS
         count.gave_up += u64::from(
             index == last && ended.outcome() == CallOutcome::Abandoned && ended.queue.is_empty(),
         );
-    }
-}
-
-/// One line of the tree that `cordctl flow show` prints.
-#[derive(Serialize)]
-struct FlowTreeLine {
-    depth: usize,
-    text: String,
-}
-
-async fn show(
-    name: &str,
-    cluster: &mut ClusterConnection,
-    output: OutputRenderer,
-) -> Result<String, CliError> {
-    let documents = simulation_config::fetch_current(cluster).await?;
-    let flow = documents.into_iter().find_map(|document| match document.kind {
-        Some(document::Kind::Flow(flow)) if flow.name == name => Some(flow),
-        _ => None,
-    });
-    let Some(flow) = flow else {
-        let why = "there is no such flow; run `cordctl get flows` to list the IVR flows".to_owned();
-        return Err(CliError::NotFound { what: format!("flow show {name}"), why });
-    };
-    let tree = tree(&flow);
-    output.show(&tree, |page| {
-        page.line(sanitize(name));
-        for (at, branch) in tree.iter().enumerate() {
-            let is_last = |depth: usize| {
-                !tree[at + 1..]
-                    .iter()
-                    .take_while(|next| next.depth >= depth)
-                    .any(|next| next.depth == depth)
-            };
-            let stem: String =
-                (0..branch.depth).map(|depth| if is_last(depth) { "   " } else { "│  " }).collect();
-            let twig = if is_last(branch.depth) { "└─ " } else { "├─ " };
-            page.line(format!("{stem}{twig}{}", sanitize(&branch.text)));
-        }
-    })
-}
-
-fn tree(flow: &Steps) -> Vec<FlowTreeLine> {
-    let mut tree = Vec::new();
-    for (index, step) in flow.steps.iter().enumerate() {
-        let label = if step.label.is_empty() { String::new() } else { format!("{}: ", step.label) };
-        let when = if step.when.is_some() { " (conditional)" } else { "" };
-        tree.push(FlowTreeLine {
-            depth: 0,
-            text: format!("{} {label}{}{when}", index + 1, describe_step(step)),
-        });
-        let otherwise = |act: &Option<Action>| {
-            act.as_ref().map(|act| format!("otherwise {}", describe_action(act)))
-        };
-        let branches = match &step.kind {
-            Some(flow_step::Kind::Split(split)) => {
-                let branches = split.branches.iter().filter_map(|branch| {
-                    Some(format!(
-                        "{}% {}",
-                        branch.percent,
-                        describe_action(branch.action.as_ref()?)
-                    ))
-                });
-                branches.chain(otherwise(&step.otherwise)).collect()
-            }
-            Some(flow_step::Kind::Ask(ask)) => describe_inputs(ask),
-            Some(flow_step::Kind::LookUp(request)) => {
-                otherwise(&request.otherwise).into_iter().collect()
-            }
-            Some(flow_step::Kind::Robot(bot)) => {
-                let known = bot.intents.iter().filter_map(|intent| {
-                    Some(format!("{} {}", intent.name, describe_action(intent.action.as_ref()?)))
-                });
-                known.chain(otherwise(&bot.otherwise)).collect()
-            }
-            _ => otherwise(&step.otherwise).into_iter().collect(),
-        };
-        tree.extend(branches.into_iter().map(|text| FlowTreeLine { depth: 1, text }));
-    }
-    tree.extend(flow.agent_request.iter().map(|action| FlowTreeLine {
-        depth: 0,
-        text: format!("agent request: {}", describe_action(action)),
-    }));
-    tree
-}
-
-fn describe_step(step: &FlowStep) -> String {
-    let speech = |speech: &Speech| {
-        let part = |part: &proto::v1::SpeechPart| {
-            if part.prompt.is_empty() { format!("<{}>", part.value) } else { part.prompt.clone() }
-        };
-        speech.parts.iter().map(part).collect::<Vec<_>>().join(", ")
-    };
-    match &step.kind {
-        Some(flow_step::Kind::Say(it)) => format!("say {}", speech(it)),
-        Some(flow_step::Kind::Ask(ask)) => {
-            format!("ask {}", ask.prompt.as_ref().map(speech).unwrap_or_default())
-        }
-        Some(flow_step::Kind::Act(act)) => describe_action(act),
-        Some(flow_step::Kind::WaitSeconds(seconds)) => format!("wait {seconds}s"),
-        Some(flow_step::Kind::Set(_)) => "set variables".to_owned(),
-        Some(flow_step::Kind::Split(_)) => "percentage split".to_owned(),
-        Some(flow_step::Kind::LookUp(request)) => format!("HTTP lookup {}", request.url),
-        Some(flow_step::Kind::Robot(bot)) => format!("voice bot {}", bot.url),
-        Some(flow_step::Kind::Sms(sms)) => format!("send SMS {}", sms.template),
-        None => String::new(),
-    }
-}
-
-fn describe_inputs(ask: &Question) -> Vec<String> {
-    let mut answers: Vec<String> = ask
-        .keys
-        .iter()
-        .map(|key| {
-            format!(
-                "{} {}",
-                key.key,
-                key.action.as_ref().map_or_else(|| "repeat the prompt".to_owned(), describe_action)
-            )
-        })
-        .collect();
-    answers.extend(ask.intents.iter().map(|intent| {
-        let action = intent.action.as_ref().map_or_else(|| "continue".to_owned(), describe_action);
-        format!("intent {} {action}", intent.name)
-    }));
-    if ask.slot_type != 0 {
-        let values = ask.choices.iter().map(|choice| choice.value.as_str());
-        let slot = match values.collect::<Vec<_>>().join(", ") {
-            values if values.is_empty() => ask.slot_type().word().to_owned(),
-            values => format!("choice of {values}"),
-        };
-        answers.push(format!("{slot}, stored in the variable {}", ask.keep));
-    } else if !ask.keep.is_empty() {
-        let source = if ask.speech { "spoken or DTMF" } else { "DTMF" };
-        answers.push(format!("{source} digits, stored in the variable {}", ask.keep));
-    }
-    if ask.marks > 0 {
-        answers.push(format!(
-            "a CSAT score from {} to {}",
-            u8::from(!ask.csat_from_zero),
-            ask.marks
-        ));
-    }
-    if ask.extensions > 0 {
-        answers.push(format!("an extension of up to {} digits", ask.extensions));
-    }
-    answers.push(format!(
-        "otherwise {}",
-        ask.otherwise.as_ref().map_or_else(|| "continue".to_owned(), describe_action)
-    ));
-    answers
-}
-
-fn describe_action(act: &Action) -> String {
-    match &act.kind {
-        Some(action::Kind::Go(to)) => match &to.kind {
-            Some(target::Kind::Queue(name)) => format!("→ queue {name}"),
-            Some(target::Kind::Agent(name)) => format!("→ agent {name}"),
-            Some(target::Kind::Number(name)) => format!("→ number {name}"),
-            Some(target::Kind::Sip(uri)) => format!("→ {uri}"),
-            Some(target::Kind::Flow(name)) => format!("→ flow {name}"),
-            Some(target::Kind::Message(of)) => format!("→ voicemail for {}{}", of.queue, of.agent),
-            None => String::new(),
-        },
-        Some(action::Kind::Computed(it)) => format!("→ {} <{}>", it.kind().word(), it.expr),
-        Some(action::Kind::Jump(label)) => format!("→ {label}"),
-        Some(action::Kind::Call(flow)) => format!("call flow {flow}"),
-        Some(action::Kind::ReturnToFlow(_)) => "return".to_owned(),
-        Some(action::Kind::CallBack(queue)) => format!("→ callback from queue {queue}"),
-        Some(action::Kind::Recording(action)) => {
-            let action = proto::v1::RecordingAction::try_from(*action).unwrap_or_default();
-            format!("{} recording", action.word())
-        }
-        Some(action::Kind::HangUp(last)) if last.prompt.is_empty() => "hang up".to_owned(),
-        Some(action::Kind::HangUp(last)) => format!("say {} and hang up", last.prompt),
-        _ => String::new(),
     }
 }

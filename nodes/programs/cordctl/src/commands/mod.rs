@@ -62,6 +62,8 @@ pub(crate) mod simulate_command;
 pub(crate) mod sms_command;
 pub(crate) mod stats_command;
 pub(crate) mod status_command;
+pub(crate) mod switch_command;
+pub(crate) mod table_command;
 pub(crate) mod tenant_command;
 mod tenant_deletion;
 pub(crate) mod token_command;

@@ -18,7 +18,7 @@ use crate::yaml::parse_diagnostics::QuotedInput;
 use crate::{model::document_kinds, values::country_dial_plans};
 
 /// The kinds of documents that have a caller ID or a sender.
-const PRESENTING_KINDS: [&str; 4] = ["Agent", "Campaign", "Centre", "SmsProvider"];
+const PRESENTING_KINDS: [&str; 5] = ["Agent", "Campaign", "Centre", "Queue", "SmsProvider"];
 /// The kinds of documents that decide who owns a number.
 const OWNING_KINDS: [&str; 3] = ["Number", "Centre", "Trunk"];
 
@@ -102,6 +102,7 @@ pub(crate) fn presented_number(document: &Document) -> Option<(&'static str, &st
         Kind::Agent(agent) => ("number", &agent.number),
         Kind::Centre(centre) => ("number", &centre.number),
         Kind::Campaign(campaign) => ("caller_id", &campaign.caller_id),
+        Kind::Queue(queue) => ("caller_id", &queue.caller_id),
         Kind::SmsProvider(provider) => ("sender", &provider.sender),
         _ => return None,
     };

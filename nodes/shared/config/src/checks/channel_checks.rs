@@ -19,7 +19,7 @@ pub(super) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError
     for parsed in change.incoming {
         errors.extend(changed_channel_error(change.before, parsed));
         errors.extend(queue_errors(&change.after, parsed));
-        errors.extend(after_hours_error(&change.after, parsed));
+        errors.extend(inbox_type_error(&change.after, parsed));
     }
     errors
 }
@@ -44,11 +44,15 @@ fn changed_channel_error(before: &DocumentStore, parsed: &ParsedDocument) -> Opt
     Some(field_error(parsed, field, message, allowed))
 }
 
-/// Returns the channels of the queues that a document may name, or `None` if it may name any.
-fn allowed_channels(kind: &Kind) -> Option<&'static [Channel]> {
+/// Returns the channels of the queues that a field may name, or `None` if it may name any.
+fn allowed_channels(kind: &Kind, field: &str) -> Option<&'static [Channel]> {
+    let only_reads = field.ends_with(".of") || field.ends_with(".expr");
     match kind {
+        Kind::Queue(_) | Kind::Flow(_) if only_reads => None,
+        // A flow can serve every channel, and skips the queues of the others.
+        Kind::Flow(_) if field.ends_with(".queue") && !field.ends_with(".voicemail.queue") => None,
+        Kind::Queue(queue) => Channel::ALL.chunks(1).find(|it| it[0] == queue.channel()),
         Kind::Number(_)
-        | Kind::Queue(_)
         | Kind::Flow(_)
         | Kind::Caller(_)
         | Kind::Forwarding(_)
@@ -58,7 +62,7 @@ fn allowed_channels(kind: &Kind) -> Option<&'static [Channel]> {
             InboxType::Chat => &[Channel::Chat],
             InboxType::Sms => &[Channel::Sms],
             InboxType::Email => &[Channel::Email],
-            InboxType::Api | InboxType::Unspecified => TEXT_CHANNELS,
+            InboxType::Api | InboxType::Voicemail | InboxType::Unspecified => TEXT_CHANNELS,
         }),
         Kind::SavedReply(_) => Some(TEXT_CHANNELS),
         Kind::Report(report) => Some(report.channel().channels()),
@@ -69,12 +73,9 @@ fn allowed_channels(kind: &Kind) -> Option<&'static [Channel]> {
 
 fn queue_errors(after: &DocumentStore, parsed: &ParsedDocument) -> Vec<DocumentError> {
     let document = &parsed.document;
-    let Some(channels) = document.kind.as_ref().and_then(allowed_channels) else {
-        return Vec::new();
-    };
-
     let queues = references(document).into_iter().filter(|reference| reference.kind == "Queue");
     let errors = queues.filter_map(|reference| {
+        let channels = allowed_channels(document.kind.as_ref()?, &reference.field)?;
         let named = after.find("Queue", &document.tenant, reference.name)?;
         let Some(Kind::Queue(queue)) = &named.kind else { return None };
         (!channels.contains(&queue.channel())).then(|| {
@@ -91,13 +92,19 @@ fn queue_errors(after: &DocumentStore, parsed: &ParsedDocument) -> Vec<DocumentE
     errors.collect()
 }
 
-fn after_hours_error(after: &DocumentStore, parsed: &ParsedDocument) -> Option<DocumentError> {
-    let name = &inbox_of(parsed.document.kind.as_ref()?)?.chat.as_ref()?.after_hours_inbox;
+fn inbox_type_error(after: &DocumentStore, parsed: &ParsedDocument) -> Option<DocumentError> {
+    let (field, name, wanted) = match parsed.document.kind.as_ref()? {
+        Kind::Inbox(it) => {
+            ("chat.after_hours_inbox", &it.chat.as_ref()?.after_hours_inbox, InboxType::Email)
+        }
+        Kind::Queue(it) => ("voicemail_inbox", &it.voicemail_inbox, InboxType::Voicemail),
+        _ => return None,
+    };
     let named = inbox_of(after.find("Inbox", &parsed.document.tenant, name)?.kind.as_ref()?)?;
-    (named.r#type() != InboxType::Email).then(|| {
-        let (name, inbox_type) = (QuotedInput(name), named.r#type().word());
-        let message = format!("the type of inbox {name} is {inbox_type}");
-        field_error(parsed, "chat.after_hours_inbox", message, "an inbox with type: email")
+    (named.r#type() != wanted).then(|| {
+        let message =
+            format!("the type of inbox {} is {}", QuotedInput(name), named.r#type().word());
+        field_error(parsed, field, message, format!("an inbox with type: {}", wanted.word()))
     })
 }
 

@@ -27,10 +27,12 @@ pub(crate) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError
                 documents(&change.after, "Flow", tenant).flat_map(secret_variables).collect()
             });
             errors.extend(secret_error(parsed, &used, secrets));
+            errors.extend(message_error(parsed, &used));
             let mistake = table_mistake(&change.after, tenant, &used);
             errors.extend(mistake.map(|it| field_error(parsed, &used.field, it, "")));
         }
 
+        errors.extend(secret_text_errors(&change.after, parsed));
         if let Some(table) = table_in(&parsed.document) {
             errors.extend(broken_reader_error(change, parsed, table));
             if measured_tenants.insert(tenant) {
@@ -87,6 +89,45 @@ fn secret_error(
          only the leader holds"
     );
     let allowed = "a `kept` condition, or an `http-lookup` step that checks the secret";
+    Some(field_error(parsed, &used.field, message, allowed))
+}
+
+/// A text goes to the text-to-speech engine and into its cache.
+fn secret_text_errors(store: &DocumentStore, parsed: &ParsedDocument) -> Vec<DocumentError> {
+    let Some(Kind::Flow(flow)) = &parsed.document.kind else { return Vec::new() };
+    let mut secrets = None;
+    let errors = flow.steps.iter().enumerate().filter_map(|(index, step)| {
+        let texts = step.speech_parts().iter().filter(|part| !part.text.is_empty());
+        let name = texts.flat_map(|part| part.variables()).find(|name| {
+            let flows = || documents(store, "Flow", &parsed.document.tenant);
+            let collect = || flows().flat_map(secret_variables).collect::<BTreeMap<_, _>>();
+            secrets.get_or_insert_with(collect).contains_key(name)
+        })?;
+        let message = format!("a text cannot contain the secret variable {name}");
+        Some(field_error(
+            parsed,
+            &format!("steps[{index}]"),
+            message,
+            format!("{{ digits: {name} }}"),
+        ))
+    });
+    errors.collect()
+}
+
+/// Keeps what customers write out of the replicated state.
+fn message_error(parsed: &ParsedDocument, used: &ExpressionUse) -> Option<DocumentError> {
+    let (message, allowed) = match &parsed.document.kind {
+        _ if !used.expression.reads().has_message => return None,
+        Some(Kind::Flow(_)) if !used.field.contains(".set.data.") => return None,
+        Some(Kind::Flow(_)) => (
+            "a variable cannot be computed from a customer's message, because variables are replicated",
+            "a step with the expression in `when`, which sets a constant",
+        ),
+        _ => (
+            "only a flow can read a customer's message",
+            "a flow in the inbox's `route` that sets a variable",
+        ),
+    };
     Some(field_error(parsed, &used.field, message, allowed))
 }
 

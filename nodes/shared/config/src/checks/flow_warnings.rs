@@ -50,6 +50,11 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
             Some(Kind::Flow(flow)) => {
                 warnings.extend(placeholder_warnings(parsed, flow));
                 warnings.extend(voicemail_warnings(parsed, flow));
+                for (index, step) in flow.steps.iter().enumerate() {
+                    let mut texts = step.speech_parts().iter().flat_map(|part| &part.text);
+                    let field = format!("steps[{index}]");
+                    warnings.extend(texts.find_map(|it| ssml_warning(parsed, &field, &it.text)));
+                }
             }
             Some(Kind::Prompt(prompt)) => {
                 warnings
@@ -77,18 +82,15 @@ fn variables_read(document: &Document) -> BTreeMap<String, String> {
     let steps = if let Some(Kind::Flow(flow)) = &document.kind { &flow.steps[..] } else { &[] };
     for (index, step) in steps.iter().enumerate() {
         let field = format!("steps[{index}]");
-        let speech = match &step.kind {
-            Some(StepKind::Say(speech)) => Some(speech),
-            Some(StepKind::Ask(question)) => question.prompt.as_ref(),
-            Some(StepKind::LookUp(lookup)) => {
-                let names = placeholders(&lookup.url).filter(|name| !CALL_FIELDS.contains(name));
-                names.for_each(|name| add(name, &field));
-                None
-            }
-            _ => None,
-        };
-        let parts = speech.iter().flat_map(|it| &it.parts).filter(|it| it.prompt.is_empty());
-        parts.for_each(|part| add(&part.value, &field));
+        if let Some(StepKind::LookUp(lookup)) = &step.kind {
+            let names = placeholders(&lookup.url).filter(|name| !CALL_FIELDS.contains(name));
+            names.for_each(|name| add(name, &field));
+        }
+        for part in step.speech_parts() {
+            let is_variable =
+                |name: &&str| part.text.is_empty() || !["caller", "number"].contains(name);
+            part.variables().filter(is_variable).for_each(|name| add(name, &field));
+        }
     }
     reads
 }
@@ -168,19 +170,16 @@ fn placeholder_warnings(parsed: &ParsedDocument, flow: &Flow) -> Vec<DocumentErr
 }
 
 fn markup_warning(parsed: &ParsedDocument, text: &str) -> Option<DocumentError> {
-    let (message, allowed) = match placeholders(text).next() {
-        Some(name) => (
-            format!("{{{name}}} is not replaced in a prompt's text"),
-            "a step that reads a variable aloud, such as say: [PROMPT, { number: VARIABLE }]",
-        ),
-        None if ["<speak", "<break", "<say-as", "<prosody"].iter().any(|it| text.contains(it)) => (
-            "the text is sent to the engine as plain text, so callers may hear its SSML tags"
-                .to_owned(),
-            "plain text, or a recording",
-        ),
-        None => return None,
-    };
+    let Some(name) = placeholders(text).next() else { return ssml_warning(parsed, "text", text) };
+    let message = format!("{{{name}}} is not replaced in a prompt's text");
+    let allowed = format!("a step such as say: {{ text: \"Hello, {{{name}}}.\" }}");
     Some(field_error(parsed, "text", message, allowed))
+}
+
+fn ssml_warning(parsed: &ParsedDocument, field: &str, text: &str) -> Option<DocumentError> {
+    let message = "the text is sent to the engine as plain text, so callers may hear its SSML tags";
+    let has_tags = ["<speak", "<break", "<say-as", "<prosody"].iter().any(|it| text.contains(it));
+    has_tags.then(|| field_error(parsed, field, message, "plain text, or a recording"))
 }
 
 /// Returns the names in braces.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use api_types::language_tags::closest;
 use api_types::v1::{
     Document, DocumentError, Flow, FlowStep, action, document::Kind as Itself,
     flow_step::Kind as ActionKind,
@@ -156,9 +157,8 @@ fn missing_languages(
             else {
                 continue;
             };
-            let has = |language: &&&str| {
-                known.wordings.iter().any(|wording| wording.language == **language)
-            };
+            let has =
+                |language: &&&str| closest(&known.wordings, |it| &it.language, language).is_some();
             if let Some(language) = languages_set.iter().find(|language| !has(language)) {
                 let message = format!(
                     "prompt {} has no text or recording for the language {language}",

@@ -1,8 +1,11 @@
 //! Parses and prints Prompt documents and the prompt lists that IVR steps play.
 
 use api_types::v1::{
-    DocumentError, Prompt, PromptTranslation, Speech, SpeechPart, SpokenAs, document,
+    Document, DocumentError, FlowStep, Prompt, PromptTranslation, Speech, SpeechPart, SpokenAs,
+    document, flow_step,
 };
+use api_types::{SENTENCE_CHARS_MAX, language_tags};
+use cluster_version::Feature;
 
 use crate::limits;
 use crate::model::parsed_document::{ParsedDocument, field_error};
@@ -16,9 +19,10 @@ use crate::yaml::{
 };
 
 /// The language code format, as shown in errors.
-const LANGUAGE_ALLOWED: &str = "two letters (ISO 639-1), such as en or de";
+const LANGUAGE_ALLOWED: &str = "a BCP 47 tag with an optional region, such as en or fr-CA";
 /// The syntax of the items that an IVR `say` or `ask` step can play, as shown in error messages.
-const SAY_ALLOWED: &str = "a prompt, or a variable with its format, such as { number: VARIABLE }";
+const SAY_ALLOWED: &str =
+    "a prompt, { text: TEXT }, or a variable with its format, such as { number: VARIABLE }";
 
 pub(crate) fn parse_prompt(
     name: String,
@@ -30,17 +34,7 @@ pub(crate) fn parse_prompt(
     for field in ["text", "sound"] {
         let path = fields.path_of(field);
         let Some(node) = fields.take(field, diagnostics) else { continue };
-        let by_language = matches!(node.value, YamlValue::Map(_));
-        let content: Vec<(String, String, YamlNode)> = match by_language {
-            true => read_entries(node, &path, limits::LANGUAGES_MAX, diagnostics)
-                .into_iter()
-                .map(|(path, entry)| {
-                    (parse_language(&entry.key, &path, entry.line, diagnostics), path, entry.node)
-                })
-                .collect(),
-            false => vec![(String::new(), path, node)],
-        };
-        for (language, path, node) in content {
+        for (language, path, node) in by_language(node, path, diagnostics) {
             let Some((content, line)) = read_text(node, &path, diagnostics) else { continue };
             let wording = match field {
                 "text" => PromptTranslation {
@@ -75,17 +69,94 @@ pub(crate) fn parse_prompt(
     Prompt { name, wordings }
 }
 
-/// Validates and returns a language code.
+/// Returns the language, the path and the value of each entry. A single value has no language.
+fn by_language(
+    node: YamlNode,
+    path: String,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> Vec<(String, String, YamlNode)> {
+    if !matches!(node.value, YamlValue::Map(_)) {
+        return vec![(String::new(), path, node)];
+    }
+    let entries = read_entries(node, &path, limits::LANGUAGES_MAX, diagnostics).into_iter();
+    let entries = entries.map(|(path, entry)| {
+        (parse_language(&entry.key, &path, entry.line, diagnostics), path, entry.node)
+    });
+    entries.collect()
+}
+
+/// Parses a text of a flow, or one for each language.
+pub(crate) fn parse_texts(
+    node: YamlNode,
+    path: &str,
+    max_chars: usize,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> Vec<PromptTranslation> {
+    let line = node.line;
+    let errors = diagnostics.errors.len();
+    let mut texts: Vec<PromptTranslation> = Vec::new();
+    for (language, path, node) in by_language(node, path.to_owned(), diagnostics) {
+        let Some((text, line)) = read_text(node, &path, diagnostics) else { continue };
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        if text.is_empty() || text.chars().count() > max_chars {
+            diagnostics.report(
+                line,
+                &path,
+                "the text is empty or too long",
+                format!("1 to {max_chars} characters"),
+            );
+        } else if texts.iter().any(|known| known.language == language) {
+            diagnostics.report(line, &path, "the language is listed twice", "each language once");
+        }
+        texts.push(PromptTranslation { language, text, sound: String::new() });
+    }
+
+    if texts.is_empty() && diagnostics.errors.len() == errors {
+        diagnostics.report(line, path, "the text is empty", "a text, or one for each language");
+    }
+    texts.sort_by(|one, other| one.language.cmp(&other.language));
+    texts
+}
+
+pub(crate) fn print_texts_by_language(texts: &[PromptTranslation]) -> YamlOutput {
+    let entry = |it: &PromptTranslation| (it.language.clone(), YamlOutput::text(&it.text));
+    match texts {
+        [only] if only.language.is_empty() => YamlOutput::text(&only.text),
+        _ => YamlOutput::UserMap(texts.iter().map(entry).collect()),
+    }
+}
+
+/// Returns the first language that is not two letters, if the cluster version does not support it.
+pub(crate) fn unsupported_language(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let is_new = |language: &str| language.len() > 2;
+    let sets_new = |step: &FlowStep| matches!(&step.kind, Some(flow_step::Kind::Set(set)) if is_new(&set.language));
+    let field = match document.kind.as_ref()? {
+        document::Kind::Prompt(it) => {
+            format!("the language {}", it.wordings.iter().find(|it| is_new(&it.language))?.language)
+        }
+        document::Kind::Flow(it) => {
+            format!("steps[{}].set.language", it.steps.iter().position(sets_new)?)
+        }
+        _ => return None,
+    };
+    (!Feature::LanguageTags.is_enabled(cluster_version))
+        .then(|| (field, Feature::LanguageTags.since()))
+}
+
+/// Returns a language tag in its usual spelling.
 pub(crate) fn parse_language(
     text: &str,
     path: &str,
     line: u32,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> String {
-    if text.len() != 2 || !text.bytes().all(|letter| letter.is_ascii_lowercase()) {
+    language_tags::normalise(text).unwrap_or_else(|| {
         diagnostics.report_input(line, path, text, "is not a language code", LANGUAGE_ALLOWED);
-    }
-    text.to_owned()
+        text.to_owned()
+    })
 }
 
 fn parse_tts_text(
@@ -208,6 +279,7 @@ pub(crate) fn parse_speech(
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Speech {
     let (line, is_invalid) = (node.line, matches!(node.value, YamlValue::Invalid));
+    let errors = diagnostics.errors.len();
     let mut parts = Vec::new();
     for (path, item) in read_one_or_more(node, path, limits::SPEECH_PARTS_MAX, diagnostics) {
         if let YamlValue::Map(_) = item.value {
@@ -215,6 +287,12 @@ pub(crate) fn parse_speech(
             else {
                 continue;
             };
+            if entry.key == "text" {
+                let text = parse_texts(entry.node, &path, SENTENCE_CHARS_MAX, diagnostics);
+                parts.push(SpeechPart { text, ..SpeechPart::default() });
+                continue;
+            }
+
             let Some(spoken) = SpokenAs::WORDS.iter().find(|format| format.word == entry.key)
             else {
                 let formats =
@@ -231,12 +309,16 @@ pub(crate) fn parse_speech(
                 continue;
             };
             let Some(value) = read_name(entry.node, &path, diagnostics) else { continue };
-            parts.push(SpeechPart { spoken: spoken.value, value, prompt: String::new() });
+            parts.push(SpeechPart { spoken: spoken.value, value, ..SpeechPart::default() });
+        } else if matches!(&item.value, YamlValue::Text(it) if it.contains(' ') && !limits::is_name(it))
+        {
+            let allowed = "{ text: \"A sentence.\" }, or the name of a prompt";
+            diagnostics.report(item.line, &path, "a sentence must be marked as text", allowed);
         } else if let Some(prompt) = read_name(item, &path, diagnostics) {
             parts.push(SpeechPart { prompt, ..SpeechPart::default() });
         }
     }
-    if parts.is_empty() && !is_invalid {
+    if parts.is_empty() && !is_invalid && diagnostics.errors.len() == errors {
         diagnostics.report(
             line,
             path,
@@ -275,6 +357,9 @@ pub(crate) fn print_prompt(prompt: &Prompt) -> YamlMappingBuilder {
 
 pub(crate) fn print_speech(speech: &Speech) -> YamlOutput {
     let part = |part: &SpeechPart| match part.prompt.as_str() {
+        "" if !part.text.is_empty() => {
+            YamlOutput::Map(vec![("text".to_owned(), print_texts_by_language(&part.text))])
+        }
         "" => YamlOutput::Map(vec![(
             enum_name(SpokenAs::WORDS, part.spoken).to_owned(),
             YamlOutput::text(&part.value),
@@ -282,7 +367,7 @@ pub(crate) fn print_speech(speech: &Speech) -> YamlOutput {
         prompt => YamlOutput::text(prompt),
     };
     match speech.parts.as_slice() {
-        [only] if !only.prompt.is_empty() => part(only),
+        [only] if only.value.is_empty() => part(only),
         parts => YamlOutput::List(parts.iter().map(part).collect()),
     }
 }

@@ -107,7 +107,17 @@ fn parse_dates(
     }
     dates.sort_by_key(|date| {
         let (from, to) = ((date.month, date.day), (date.to_month, date.to_day));
-        (date.to_month > 0, date.year == 0, date.year, from, to, date.feast, date.feast_days)
+        (
+            date.to_month > 0,
+            date.year == 0,
+            date.year,
+            from,
+            to,
+            date.feast,
+            date.feast_days,
+            date.weekday,
+            date.occurrence,
+        )
     });
     dates
 }

@@ -1,7 +1,11 @@
 //! Parses the settings of text channels in Queue, Agent, Team and Centre documents.
 
-use api_types::v1::{Channel, ChannelCapacity, InterruptionRules, Queue, Strategy, document::Kind};
+use api_types::v1::{
+    Channel, ChannelCapacity, Document, InterruptionRules, Queue, Strategy, Target, action,
+    document::Kind, target,
+};
 use api_types::{Fields as _, NO_INTERRUPTIONS, Value};
+use cluster_version::Feature;
 
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
@@ -22,7 +26,7 @@ const TEXT_FIELDS: [&str; 5] = [
 ];
 
 /// The fields that queues of all channels have. Every other field applies only to calls.
-const COMMON_FIELDS: [&str; 30] = [
+const COMMON_FIELDS: [&str; 32] = [
     "name",
     "channel",
     "strategy",
@@ -39,6 +43,8 @@ const COMMON_FIELDS: [&str; 30] = [
     "rona_max",
     "ageing_permille",
     "tiers",
+    "join",
+    "overflow",
     "skills",
     "staffing_teams",
     "customer_history",
@@ -114,6 +120,53 @@ pub(super) fn apply_channel(
             reject_ineffective(fields, key, &reason, "only with channel: voice", diagnostics);
         }
     }
+    check_text_rules(queue, diagnostics);
+}
+
+/// Refuses the conditions and actions that only calls have.
+fn check_text_rules(queue: &Queue, diagnostics: &mut ParseDiagnostics<'_>) {
+    use action::Kind::{AddQueue, BoostSeconds, Go, MoveTo, OpenTier, Priority, Relax};
+
+    let overflow = queue
+        .overflow
+        .iter()
+        .enumerate()
+        .map(|(at, it)| (format!("overflow[{at}]"), &it.when, &it.action));
+    let join =
+        queue.join.iter().enumerate().map(|(at, it)| (format!("join[{at}]"), &it.when, &it.action));
+    for (path, when, action) in overflow.chain(join) {
+        let mut report = |field: &str, message: &str, allowed: &str| {
+            let path = format!("{path}.{field}");
+            diagnostics.report(diagnostics.line_of(&path), &path, message, allowed);
+        };
+        if when.as_ref().is_some_and(|it| it.tests_only_calls()) {
+            let allowed = "any condition except caller, region, forwarded-from and estimate-over";
+            report("when", "the condition applies only to calls", allowed);
+        }
+        match action.as_ref().and_then(|it| it.kind.as_ref()) {
+            Some(
+                AddQueue(_) | BoostSeconds(_) | MoveTo(_) | OpenTier(_) | Priority(_) | Relax(_),
+            )
+            | Some(Go(Target { kind: Some(target::Kind::Queue(_)) }))
+            | None => {}
+            Some(_) => {
+                let allowed = "queue, move-to, add-queue, open-tier, relax, priority, boost";
+                report("do", "the action applies only to calls", allowed);
+            }
+        }
+    }
+}
+
+/// Returns the rules of a text queue, if the cluster version does not support them.
+pub(crate) fn unsupported_rules(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(Kind::Queue(queue)) = &document.kind else { return None };
+    let rules = [("overflow", queue.overflow.len()), ("join", queue.join.len())];
+    let (field, _) = rules.into_iter().find(|(_, count)| *count > 0)?;
+    (queue.channel() != Channel::Voice && !Feature::TextRouting.is_enabled(cluster_version))
+        .then(|| (field.to_owned(), Feature::TextRouting.since()))
 }
 
 fn is_equal(one: &Value<'_>, other: &Value<'_>) -> bool {

@@ -138,6 +138,7 @@ fn parse_kind(
         }
 
         "Table" => Kind::Table(super::tables::parse_table(name, fields, diagnostics)),
+        "Switch" => Kind::Switch(api_types::v1::Switch { name, activation: None }),
         "Unit" => Kind::UnitItself(super::business_units::parse_unit(name, fields, diagnostics)),
         "Role" => Kind::Role(super::business_units::parse_role(name, fields, diagnostics)),
         "RoutingProfile" => {

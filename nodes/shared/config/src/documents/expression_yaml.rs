@@ -1,7 +1,7 @@
 //! Parses and prints the expressions of conditions, values and destinations, which are written as
 //! `{ expr: SOURCE }`.
 
-use api_types::v1::{ComputedTarget, ComputedTargetKind};
+use api_types::v1::{ComputedTarget, ComputedTargetKind, ScheduledCallback, action};
 use expressions::{Expression, Purpose};
 
 use super::number_patterns::parse_number_patterns;
@@ -11,6 +11,7 @@ use crate::yaml::{
     yaml_builder::{YamlMappingBuilder, YamlOutput, print_texts},
     yaml_field_reader::YamlFieldReader,
     yaml_tree::{YamlNode, YamlValue},
+    yaml_value_readers::read_text,
 };
 
 /// Takes the field `expr` from a mapping. Returns an empty text if it is absent.
@@ -83,6 +84,52 @@ pub(crate) fn parse_computed_target(
     Some(ComputedTarget { kind: kind.into(), expr, allow })
 }
 
+/// Parses `callback: { queue: NAME, number: ..., at: ... }`.
+pub(crate) fn parse_scheduled_callback(
+    node: YamlNode,
+    path: &str,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> Option<action::Kind> {
+    let mut fields = YamlFieldReader::new(node, path, diagnostics)?;
+    let queue = fields.required_name("queue", "the name of a queue", diagnostics);
+    let mut callback = ScheduledCallback { queue, ..ScheduledCallback::default() };
+
+    let path = fields.path_of("number");
+    match fields.take("number", diagnostics) {
+        Some(node) if is_computed(&node) => {
+            callback.number =
+                parse_computed_target(ComputedTargetKind::Number, node, &path, diagnostics);
+        }
+        Some(node) => {
+            let allowed = "{ expr: vars.NAME, allow: [PREFIX*] }";
+            diagnostics.report(node.line, &path, "the number must be an expression", allowed);
+        }
+        None => {}
+    }
+
+    let path = fields.path_of("at");
+    match fields.take("at", diagnostics) {
+        Some(node) if is_computed(&node) => {
+            callback.at_expr = parse_computed_value(node, &path, Purpose::Name, diagnostics);
+        }
+        Some(node) => {
+            let (text, line) = read_text(node, &path, diagnostics)?;
+            if api_types::parse_callback_time(&text).is_none() {
+                let allowed = "17:30, 2031-12-24 17:30, or { expr: EXPRESSION }";
+                diagnostics.report_input(line, &path, &text, "is not a time", allowed);
+            }
+            callback.at = text;
+        }
+        None => {}
+    }
+
+    fields.finish(diagnostics);
+    Some(match (&callback.number, &*callback.at, &*callback.at_expr) {
+        (None, "", "") => action::Kind::CallBack(callback.queue),
+        _ => action::Kind::ScheduledCallback(callback),
+    })
+}
+
 fn is_e164_pattern(pattern: &str) -> bool {
     let digits = pattern.strip_suffix('*').unwrap_or(pattern).strip_prefix('+');
     digits.is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()))
@@ -95,4 +142,16 @@ pub(crate) fn print_computed_value(source: &str) -> YamlOutput {
 pub(crate) fn print_computed_target(target: &ComputedTarget) -> YamlOutput {
     let mapping = YamlMappingBuilder::default().text("expr", &target.expr);
     mapping.list("allow", print_texts(&target.allow)).build()
+}
+
+pub(crate) fn print_scheduled_callback(callback: &ScheduledCallback) -> YamlOutput {
+    let mut mapping = YamlMappingBuilder::default().text("queue", &callback.queue);
+    if let Some(number) = &callback.number {
+        mapping = mapping.with("number", print_computed_target(number));
+    }
+    let is_computed = !callback.at_expr.is_empty();
+    mapping
+        .text("at", &callback.at)
+        .with_if("at", is_computed, || print_computed_value(&callback.at_expr))
+        .build()
 }

@@ -40,7 +40,7 @@ pub(crate) fn parse_inbox(
 ) -> Inbox {
     let mut inbox = Inbox { name, ..Inbox::default() };
     let errors = diagnostics.errors.len();
-    fields.check_required("type", "chat, sms, email, api", diagnostics);
+    fields.check_required("type", "chat, sms, email, api, voicemail", diagnostics);
     fields.scalar_fields(&mut inbox, diagnostics);
     if let Some(line) = fields.line_of("origins")
         && inbox.origins.is_empty()
@@ -54,6 +54,16 @@ pub(crate) fn parse_inbox(
 
     fields.check_required("route", ROUTE_EXAMPLE, diagnostics);
     inbox.route = fields.settings("route", ROUTE_EXAMPLE, diagnostics, check_route);
+    if inbox.r#type() == InboxType::Voicemail {
+        let reason = "nothing is sent from an inbox for voicemail";
+        reject_ineffective(
+            fields,
+            "outbound_queues",
+            reason,
+            "only with another type",
+            diagnostics,
+        );
+    }
     inbox.skills = parse_skill_requirements(fields, diagnostics);
     inbox.chat = fields.settings("chat", "{ title: Support }", diagnostics, check_chat);
     inbox.email = fields.settings("email", EMAIL_EXAMPLE, diagnostics, parse_mailbox);

@@ -17,7 +17,7 @@ use api_types::v1::{
 };
 use cluster_version::Feature;
 
-use super::{audio_prompt_yaml::parse_speech, routing_rules, sms};
+use super::{audio_prompt_yaml::parse_speech, routing_conditions, routing_rules, sms};
 use crate::limits;
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
@@ -101,7 +101,7 @@ fn parse_step(
     let when_path = fields.path_of("when");
     let when = fields
         .take("when", diagnostics)
-        .and_then(|node| routing_rules::parse_flow_condition(node, &when_path, diagnostics));
+        .and_then(|node| routing_conditions::parse_flow_condition(node, &when_path, diagnostics));
     let mut step = FlowStep { label, when, ..FlowStep::default() };
     let path_of = |field: &str| format!("{path}.{field}");
     if let Some(node) = fields.take("say", diagnostics) {
@@ -185,7 +185,14 @@ fn can_fail(step: &FlowStep) -> bool {
         Some(action::Kind::Go(target)) => {
             !matches!(target.kind, Some(target::Kind::Flow(_) | target::Kind::Message(_)))
         }
-        kind => matches!(kind, Some(action::Kind::Computed(_) | action::Kind::CallBack(_))),
+        kind => matches!(
+            kind,
+            Some(
+                action::Kind::Computed(_)
+                    | action::Kind::CallBack(_)
+                    | action::Kind::ScheduledCallback(_)
+            )
+        ),
     };
     step.when.as_ref().is_some_and(|when| !when.expr.is_empty())
         || match &step.kind {

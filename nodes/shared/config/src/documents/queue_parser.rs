@@ -12,6 +12,7 @@ use super::{
     alert_settings::parse_alerts,
     channel_settings,
     phone_number_parser::parse_skill_requirements,
+    routing_conditions,
     routing_rules::{self, EXIT_ACTIONS, JOIN_ACTIONS, OVERFLOW_ACTIONS},
 };
 use crate::values::address_syntax::ENDPOINT_ALLOWED;
@@ -402,7 +403,7 @@ fn parse_overflow_rules(
             );
         }
         let after = fields.duration("after", &limits::DURATION_SECONDS, diagnostics);
-        let when = routing_rules::take_when(&mut fields, diagnostics);
+        let when = routing_conditions::take_when(&mut fields, diagnostics);
         let action = routing_rules::take_do(&mut fields, &OVERFLOW_ACTIONS, diagnostics);
         let before = steps.last().map_or(0, |step| step.after_seconds);
         if after.is_some_and(|after| after < before) {
@@ -435,7 +436,7 @@ fn parse_join_rules(node: YamlNode, diagnostics: &mut ParseDiagnostics<'_>) -> V
             );
         }
         let broken = fields.has("when");
-        let mut when = routing_rules::take_when(&mut fields, diagnostics);
+        let mut when = routing_conditions::take_when(&mut fields, diagnostics);
         if broken && when.is_none() {
             when = Some(Condition::default());
         }
@@ -459,8 +460,9 @@ fn parse_leave_rule(
             "a condition, because without one every call would leave immediately",
         );
     }
-    let when = routing_rules::take_when(&mut fields, diagnostics);
-    when.iter().for_each(|it| routing_rules::check_leave_condition(it, fields.line(), diagnostics));
+    let when = routing_conditions::take_when(&mut fields, diagnostics);
+    when.iter()
+        .for_each(|it| routing_conditions::check_leave_condition(it, fields.line(), diagnostics));
     let action = routing_rules::take_do(&mut fields, &EXIT_ACTIONS, diagnostics);
     fields.finish(diagnostics);
     Some((when?, action?))

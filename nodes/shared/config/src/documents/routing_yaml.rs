@@ -5,7 +5,10 @@ use api_types::v1::{
     Target, VariableCondition, Window, action, target,
 };
 
-use super::{expression_yaml::print_computed_target, voicemail};
+use super::{
+    expression_yaml::{print_computed_target, print_scheduled_callback},
+    voicemail,
+};
 use crate::yaml::{
     scalar_fields::enum_name,
     yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration, print_texts},
@@ -189,6 +192,7 @@ fn condition_fields(when: &Condition) -> YamlMappingBuilder {
             .map(|(keyword, _)| YamlOutput::text(keyword));
         mapping = mapping.list("nobody", set);
     }
+
     let print_values = |variable: &VariableCondition| match variable.values.as_slice() {
         [only] => YamlOutput::text(only),
         values => YamlOutput::List(values.iter().map(|value| YamlOutput::text(value)).collect()),
@@ -196,6 +200,8 @@ fn condition_fields(when: &Condition) -> YamlMappingBuilder {
     mapping
         .text("closed", &when.closed)
         .text("open", &when.open)
+        .text("holiday", &when.holiday)
+        .text("switch", &when.switch)
         .text("region", &when.region)
         .text("caller", &when.caller)
         .list("forwarded-from", print_texts(&when.forwarded_from))
@@ -241,6 +247,7 @@ pub(crate) fn print_action(action: &Action) -> YamlOutput {
             (target.kind().word(), print_computed_target(target))
         }
         Some(action::Kind::CallBack(queue)) => ("callback", YamlOutput::text(queue)),
+        Some(action::Kind::ScheduledCallback(it)) => ("callback", print_scheduled_callback(it)),
         Some(action::Kind::Recording(action)) => {
             ("recording", YamlOutput::text(enum_name(RecordingAction::WORDS, *action)))
         }

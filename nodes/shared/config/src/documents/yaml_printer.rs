@@ -265,6 +265,7 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         }
 
         document::Kind::Table(table) => super::tables::print_table(table),
+        document::Kind::Switch(switch) => YamlMappingBuilder::document("Switch", &switch.name),
         document::Kind::UnitItself(unit) => YamlMappingBuilder::document("Unit", &unit.name)
             .list("numbers", print_texts(&unit.numbers)),
         document::Kind::Role(role) => YamlMappingBuilder::document("Role", &role.name)

@@ -48,7 +48,7 @@ const COMMON_FIELDS: [&str; 4] = ["tenant", "title", "standard_keys", "unit"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 35] = [
+static KINDS: [DocumentKindInfo; 36] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -296,6 +296,13 @@ static KINDS: [DocumentKindInfo; 35] = [
         scope: DocumentScope::Tenant,
         max_count: 100,
     },
+    DocumentKindInfo {
+        name: "Switch",
+        cli_names: ["switch", "switches"],
+        description: "An emergency switch that IVR flows and routing rules test",
+        scope: DocumentScope::Tenant,
+        max_count: 1_000,
+    },
 ];
 
 /// Returns the agent that a document describes, if it is an Agent document.
@@ -385,6 +392,7 @@ impl DocumentKind {
                 | "SavedReply"
                 | "Site"
                 | "Table"
+                | "Switch"
         )
     }
 }

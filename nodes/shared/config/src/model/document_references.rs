@@ -198,6 +198,7 @@ fn collect(document: &Document) -> ReferenceCollector<'_> {
             | document::Kind::UnitItself(_)
             | document::Kind::Role(_)
             | document::Kind::Table(_)
+            | document::Kind::Switch(_)
             | document::Kind::TenantItself(_),
         )
         | None => {}
@@ -251,6 +252,7 @@ impl<'a> ReferenceCollector<'a> {
         self.required("while_waiting".to_owned(), "Flow", &queue.while_waiting);
         self.required("after_talk".to_owned(), "Flow", &queue.after_talk);
         self.required("schedule".to_owned(), "Schedule", &queue.schedule);
+        self.required("voicemail_inbox".to_owned(), "Inbox", &queue.voicemail_inbox);
         self.action("closed", queue.closed.as_ref(), true);
 
         // The caller chooses to press a key, so its action cannot form a routing loop.
@@ -273,6 +275,7 @@ impl<'a> ReferenceCollector<'a> {
     fn inbox(&mut self, inbox: &'a Inbox) {
         if let Some(route) = &inbox.route {
             self.required("route.queue".to_owned(), "Queue", &route.queue);
+            self.required("route.flow".to_owned(), "Flow", &route.flow);
         }
         self.required("provider".to_owned(), "SmsProvider", &inbox.provider);
         self.list("outbound_queues", "Queue", &inbox.outbound_queues);
@@ -431,14 +434,18 @@ impl<'a> ReferenceCollector<'a> {
         }
     }
 
-    /// Adds an expression, unless it is empty, and the tables, schedules and queues that it names.
+    /// Adds an expression, unless it is empty, and the documents that it names.
     fn expression(&mut self, path: &str, source: &'a str, purpose: Purpose) {
         let parsed = Some(source).filter(|it| !it.is_empty()).map(Expression::parse);
         let Some(Ok(expression)) = parsed else { return };
         let field = format!("{path}.expr");
         let reads = expression.reads();
-        let named =
-            [("Table", &reads.tables), ("Schedule", &reads.schedules), ("Queue", &reads.queues)];
+        let named = [
+            ("Table", &reads.tables),
+            ("Schedule", &reads.schedules),
+            ("Queue", &reads.queues),
+            ("Switch", &reads.switches),
+        ];
         for (kind, names) in named {
             for name in BTreeSet::from_iter(names) {
                 let name = source.matches(name.as_str()).next().unwrap_or_default();
@@ -463,6 +470,8 @@ impl<'a> ReferenceCollector<'a> {
         if let Some(when) = when {
             self.required(format!("{path}.closed"), "Schedule", &when.closed);
             self.required(format!("{path}.open"), "Schedule", &when.open);
+            self.required(format!("{path}.holiday"), "Schedule", &when.holiday);
+            self.required(format!("{path}.switch"), "Switch", &when.switch);
             self.required(format!("{path}.region"), "Region", &when.region);
             self.required(format!("{path}.caller"), "Caller", &when.caller);
             self.required(format!("{path}.of"), "Queue", &when.queue);
@@ -488,6 +497,12 @@ impl<'a> ReferenceCollector<'a> {
                 .push(DocumentReference { is_automatic_route: false, ..queue("add-queue", name) }),
             Some(action::Kind::MoveTo(name)) => self.references.push(queue("move-to", name)),
             Some(action::Kind::CallBack(name)) => self.references.push(queue("callback", name)),
+            Some(action::Kind::ScheduledCallback(callback)) => {
+                self.references.push(queue("callback", &callback.queue));
+                let number = callback.number.as_ref().map_or("", |it| &it.expr);
+                self.expression(&format!("{path}.callback.number"), number, Purpose::Name);
+                self.expression(&format!("{path}.callback.at"), &callback.at_expr, Purpose::Name);
+            }
             Some(action::Kind::Relax(requirement)) => {
                 self.required(
                     format!("{path}.relax.{}", path_segment(&requirement.skill)),

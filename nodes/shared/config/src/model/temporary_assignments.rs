@@ -1,11 +1,14 @@
-//! Handles the changes to an agent's queues and skills that end at a set time (ADR 0119).
+//! Handles the changes to an agent's queues and skills that end at a set time (ADR 0119), and the state of a
+//! switch.
 //!
-//! They are stored in the Agent document but are not part of its YAML, so everything that compares
+//! They are stored in their documents but are not part of the YAML, so everything that compares
 //! or replaces documents on behalf of a user ignores or keeps them.
 
 use std::{borrow::Cow, sync::Arc};
 
-use api_types::v1::{Agent, Document, Membership, SkillLevel, TemporaryAssignment, document::Kind};
+use api_types::v1::{
+    Agent, Document, Membership, SkillLevel, SwitchActivation, TemporaryAssignment, document::Kind,
+};
 
 use super::{
     document_references::assignment_subject, document_store::DocumentStore,
@@ -35,24 +38,29 @@ pub(crate) fn merge(mut agent: Agent) -> Agent {
     agent
 }
 
-/// Returns a document without its temporary assignments.
+fn activation(document: &Document) -> Option<&SwitchActivation> {
+    if let Some(Kind::Switch(switch)) = &document.kind { switch.activation.as_ref() } else { None }
+}
+
+/// Returns a document without its temporary assignments, or a switch that is off.
 pub(crate) fn without(document: &Document) -> Cow<'_, Document> {
     let mut document = Cow::Borrowed(document);
-    if !of(&document).is_empty() {
-        set(document.to_mut(), Vec::new());
+    if !of(&document).is_empty() || activation(&document).is_some() {
+        set(document.to_mut(), Vec::new(), None);
     }
     document
 }
 
-/// Returns whether two versions of a document differ in their temporary assignments and in nothing
-/// else.
+/// Returns whether two versions of a document differ in their temporary assignments or the state of a
+/// switch, and in nothing else.
 #[must_use]
 pub fn is_temporary_change(before: &Document, after: &Document) -> bool {
-    of(before) != of(after) && without(before) == without(after)
+    (of(before), activation(before)) != (of(after), activation(after))
+        && without(before) == without(after)
 }
 
 /// Gives a submitted document the temporary assignments of the stored one, except those whose
-/// queue or skill is no longer in `stored`.
+/// queue or skill is no longer in `stored`. A switch stays on or off.
 pub(crate) fn keep(stored: &DocumentStore, submitted: &mut ParsedDocument) {
     let tenant = &submitted.document.tenant;
     let before = stored.get(&submitted.key).filter(|before| before.tenant == *tenant);
@@ -62,13 +70,20 @@ pub(crate) fn keep(stored: &DocumentStore, submitted: &mut ParsedDocument) {
     };
     let kept = before.into_iter().flat_map(|before| of(before)).filter(exists);
     let kept: Vec<TemporaryAssignment> = kept.cloned().collect();
-    if kept != of(&submitted.document) {
-        set(Arc::make_mut(&mut submitted.document), kept);
+    let state = before.and_then(|before| activation(before));
+    if kept != of(&submitted.document) || state != activation(&submitted.document) {
+        set(Arc::make_mut(&mut submitted.document), kept, state.cloned());
     }
 }
 
-fn set(document: &mut Document, assignments: Vec<TemporaryAssignment>) {
-    if let Some(Kind::Agent(agent)) = &mut document.kind {
-        agent.temporary_assignments = assignments;
+fn set(
+    document: &mut Document,
+    assignments: Vec<TemporaryAssignment>,
+    state: Option<SwitchActivation>,
+) {
+    match &mut document.kind {
+        Some(Kind::Agent(agent)) => agent.temporary_assignments = assignments,
+        Some(Kind::Switch(switch)) => switch.activation = state,
+        _ => {}
     }
 }

@@ -15,8 +15,8 @@ use crate::model::{
 use crate::{
     checks::{mandatory_recording, stored_passwords},
     documents::{
-        audio_prompt_yaml, business_hours, ivr_flow_parser, queue_parser, tenant_settings_parser,
-        trunks, webhooks,
+        audio_prompt_yaml, business_hours, channel_settings, ivr_flow_parser, queue_parser,
+        tenant_settings_parser, trunks, webhooks,
     },
     limits,
     yaml::{parse_diagnostics::ParseDiagnostics, yaml_tree},
@@ -116,6 +116,8 @@ fn version_errors(
         .chain(queue_parser::unsupported_field(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_host_name(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_label(&sourced.document, cluster_version))
+        .chain(audio_prompt_yaml::unsupported_language(&sourced.document, cluster_version))
+        .chain(channel_settings::unsupported_rules(&sourced.document, cluster_version))
         .chain(trunks::unsupported_field(&sourced.document, cluster_version))
         .chain(webhooks::unsupported_event(&sourced.document, cluster_version))
         .chain(mandatory_recording::unsupported_field(&sourced.document, cluster_version))

@@ -17,6 +17,13 @@ fn flow(steps: &str) -> String {
     format!("--- {{ kind: Flow, name: f, steps: [{steps}] }}\n")
 }
 
+/// Returns an inbox that runs the flow `f`.
+fn inbox(inbox_type: &str) -> String {
+    format!(
+        "--- {{ kind: Queue, name: c, channel: chat }}\n--- {{ kind: Inbox, name: i, type: {inbox_type}, route: {{ flow: f, queue: c }} }}\n"
+    )
+}
+
 fn stored(text: &str) -> Vec<Document> {
     check_text(&[], text).unwrap_or_else(|errors| panic!("{errors}")).upserts
 }
@@ -52,6 +59,13 @@ fn mistakes_in_steps_are_named() {
         ("{ call: gone }".into(), "\"gone\" does not exist"),
         ("{ call: f }".into(), "so it would recurse"),
         ("return, { queue: q }".into(), "steps[1]"),
+        ("{ when: { switch: gone }, queue: q }".into(), "\"gone\" does not exist"),
+        ("{ say: { text: 'Your PIN is {pin}' } }".into(), "cannot contain the secret variable pin"),
+        ("{ say: 'Thanks for calling.' }".into(), "a sentence must be marked as text"),
+        ("{ say: { text: { french: Bonjour } } }".into(), "is not a language code"),
+        ("{ ask: welcome, keys: { 1: hang-up }, buttons: { 2: Sales } }".into(), "has no such key"),
+        ("{ callback: { queue: q, at: soon } }".into(), "is not a time"),
+        ("{ set: { data: { a: { expr: message.subject } } } }".into(), "variables are replicated"),
     ] {
         assert_refused(&centre, &flow(&steps), expected);
     }
@@ -165,10 +179,54 @@ fn syntax_without_effect_gets_a_warning() {
         ),
         ("{ kind: Prompt, name: p, text: 'Hello {name}' }".into(), "{name} is not replaced"),
         ("{ kind: Prompt, name: p, text: '<speak>Hello</speak>' }".into(), "SSML tags"),
+        (flow("{ say: { text: 'Hello {nmae}' } }"), "sets the variable \"nmae\""),
+        (flow("{ set: { language: nl } }, { queue: q }"), "no built-in voice for nl"),
+        (
+            flow("{ set: { language: es } }, { say: { text: Hello } }"),
+            "another language than es in Flow f",
+        ),
+        (flow("{ when: { expr: message.verified }, queue: q }"), "no inbox runs this flow"),
+        (flow("{ say: welcome }") + &inbox("api"), "flows write only in chats"),
+        (
+            flow("{ say: welcome }") + &inbox("chat, origins: ['https://a.example']"),
+            "has only audio",
+        ),
+        (flow("{ callback: q }") + &inbox("api"), "works only for calls"),
     ] {
         assert!(warnings(&text).contains(expected), "{text}: {}", warnings(&text));
     }
     let steps =
         "{ when: { kept: { amount: '1*' } }, queue: q }, { voicemail: { queue: q } }, hang-up";
     assert_eq!(warnings(&flow(steps)), "");
+}
+
+#[test]
+fn text_queue_takes_only_the_rules_of_its_channel() {
+    let queue = |rule: &str| {
+        format!("{{ kind: Queue, name: c, channel: chat, overflow: [{{ after: 1m, {rule} }}] }}")
+    };
+    for (rule, expected) in [
+        ("do: hang-up", "the action applies only to calls"),
+        ("do: { move-to: q }", "the channel of queue \"q\" is voice"),
+        ("when: { estimate-over: 1m }, do: { priority: 1 }", "the condition applies only to calls"),
+        ("when: { expr: message.verified }, do: { priority: 1 }", "only a flow can read"),
+    ] {
+        assert_refused(&stored(CENTRE), &queue(rule), expected);
+    }
+}
+
+#[test]
+fn new_syntax_in_released_fields_waits_for_the_upgrade() {
+    for text in [
+        "{ kind: Queue, name: c, channel: chat, join: [{ do: { priority: 1 } }] }",
+        "{ kind: Prompt, name: p, text: { fr-CA: Bonjour } }",
+        "{ kind: Flow, name: f, steps: [{ set: { language: yue } }] }",
+        "{ kind: Calendar, name: c, dates: { last mon of may: closed } }",
+    ] {
+        let check = |version| crate::check(&DocumentStore::default(), version, &[file("f", text)]);
+        assert!(
+            check(15).is_err_and(|it| it[0].message.contains("version 16")) && check(16).is_ok(),
+            "{text}"
+        );
+    }
 }

@@ -93,6 +93,8 @@ fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages()
     for (page, is_complete) in [
         ("ivr.md", true),
         ("expressions.md", true),
+        ("switches.md", true),
+        ("text-flows.md", true),
         ("speech.md", true),
         ("speech-slots.md", true),
         ("voicemail.md", true),

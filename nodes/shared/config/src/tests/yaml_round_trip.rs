@@ -183,6 +183,8 @@ impl RandomConfigGenerator {
             nobody,
             closed: self.maybe_name(),
             open: String::new(),
+            holiday: self.maybe_name(),
+            switch: self.maybe_name(),
             region: self.maybe_name(),
             caller: self.maybe_name(),
             queue: self.maybe_name(),
@@ -438,6 +440,16 @@ impl RandomConfigGenerator {
                     ..DateHours::default()
                 };
             }
+            if random.0.u8(0..6) == 0 {
+                let (weekday, occurrence) = (random.0.u32(1..=7), random.0.u32(1..=5));
+                return DateHours {
+                    month: random.0.u32(1..=12),
+                    weekday,
+                    occurrence,
+                    hours,
+                    ..DateHours::default()
+                };
+            }
             let several = random.0.u8(0..4) == 0;
             DateHours {
                 year: if random.0.bool() { random.0.u32(limits::YEAR) } else { 0 },
@@ -454,7 +466,17 @@ impl RandomConfigGenerator {
         dates.retain(|date| date.to_month != 2);
         dates.sort_by_key(|date| {
             let (from, to) = ((date.month, date.day), (date.to_month, date.to_day));
-            (date.to_month > 0, date.year == 0, date.year, from, to, date.feast, date.feast_days)
+            (
+                date.to_month > 0,
+                date.year == 0,
+                date.year,
+                from,
+                to,
+                date.feast,
+                date.feast_days,
+                date.weekday,
+                date.occurrence,
+            )
         });
         dates.dedup_by_key(|date| DateHours { hours: Vec::new(), ..date.clone() });
         dates
@@ -599,7 +621,11 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..34) {
+        let kind = match self.0.u8(0..35) {
+            34 => document::Kind::Switch(api_types::v1::Switch {
+                name: self.name(),
+                activation: None,
+            }),
             33 => document::Kind::Table(self.table()),
             30 => document::Kind::UnitItself(api_types::v1::Unit {
                 name: self.name(),

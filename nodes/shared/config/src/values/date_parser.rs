@@ -4,10 +4,11 @@
 use api_types::v1::{DateHours, MovableHoliday, Season};
 use jiff::civil::Date;
 
+use super::time_syntax::{DAYS, parse_weekday};
 use crate::limits::YEAR;
 
 /// The date formats, as shown in errors.
-pub(crate) const DATE_ALLOWED: &str = "12-25 or 25 Dec for every year, 2026-12-25, 24 Dec..31 Dec, easter+1 or good-friday; years from 2000 to 2099";
+pub(crate) const DATE_ALLOWED: &str = "12-25 or 25 Dec for every year, 2026-12-25, 24 Dec..31 Dec, 4th thu of nov, last mon of may, easter+1 or good-friday; years from 2000 to 2099";
 /// The format of a season (a yearly date range with its own business hours), as shown in error
 /// messages.
 pub(crate) const SEASON_ALLOWED: &str = "MM-DD..MM-DD, such as 06-01..08-31";
@@ -42,6 +43,9 @@ const MOVABLE_HOLIDAYS: [(&str, i32); 13] = [
     ("corpus-christi", 60),
     ("orthodox-easter", 0),
 ];
+/// The values of `DateHours.occurrence`, from 1.
+const OCCURRENCES: [[&str; 2]; 5] =
+    [["1st", "first"], ["2nd", "second"], ["3rd", "third"], ["4th", "fourth"], ["last", "last"]];
 const ORTHODOX: &str = "orthodox-";
 /// The largest allowed offset from Easter, in days.
 const EASTER_OFFSET_DAYS_MAX: u32 = 80;
@@ -54,7 +58,7 @@ pub(crate) fn parse_date(text: &str) -> Result<DateHours, String> {
         text.trim().to_lowercase().replace(['\u{2013}', '\u{2014}'], "..").replace(" to ", "..");
     let Some((from, to)) = text.split_once("..") else { return parse_single_date(&text) };
     let (from, to) = (parse_single_date(from.trim())?, parse_single_date(to.trim())?);
-    if from.feast != 0 || to.feast != 0 {
+    if from.day == 0 || to.day == 0 {
         return Err("is not a valid date range: list movable holidays, such as Easter, separately"
             .to_owned());
     }
@@ -108,6 +112,16 @@ pub(crate) fn format_date(date: &DateHours) -> String {
             |(name, _)| (*name).to_owned(),
         );
     }
+    if date.weekday != 0 {
+        let nth = |number: u32| (number as usize).saturating_sub(1);
+        let occurrence = OCCURRENCES.get(nth(date.occurrence)).map_or("", |it| it[0]);
+        let weekday = DAYS.get(nth(date.weekday)).unwrap_or(&"");
+        return format!(
+            "{occurrence} {weekday} of {}",
+            MONTHS.get(nth(date.month)).map_or("", |it| &it[..3])
+        );
+    }
+
     let year = if date.year == 0 { String::new() } else { format!("{:04}-", date.year) };
     let from = format!("{year}{:02}-{:02}", date.month, date.day);
     if date.to_month == 0 {
@@ -132,6 +146,9 @@ fn parse_single_date(text: &str) -> Result<DateHours, String> {
     let parts: Vec<&str> =
         text.split(|one: char| !one.is_alphanumeric()).filter(|part| !part.is_empty()).collect();
     let (year, month, day) = match parts.as_slice() {
+        [occurrence, weekday, "of" | "in", month] => {
+            return parse_weekday_of_month(occurrence, weekday, month);
+        }
         [year, month, day] if year.len() == 4 => {
             (parse_digits(year)?, parse_month(month)?, parse_digits(day)?)
         }
@@ -154,6 +171,18 @@ fn parse_single_date(text: &str) -> Result<DateHours, String> {
         return Err("is not a valid date: the month or the day does not exist".to_owned());
     }
     Ok(DateHours { year, month, day, ..DateHours::default() })
+}
+
+fn parse_weekday_of_month(
+    occurrence: &str,
+    weekday: &str,
+    month: &str,
+) -> Result<DateHours, String> {
+    let (occurrence, _) =
+        (1..).zip(OCCURRENCES).find(|(_, names)| names.contains(&occurrence)).ok_or(NOT_A_DATE)?;
+    let weekday = parse_weekday(weekday).ok_or(NOT_A_DATE)?.unsigned_abs() + 1;
+    let month = Some(parse_month(month)?).filter(|it| (1..=12).contains(it)).ok_or(NOT_A_DATE)?;
+    Ok(DateHours { month, weekday, occurrence, ..DateHours::default() })
 }
 
 fn calendar_date(year: u32, month: u32, day: u32) -> Option<Date> {

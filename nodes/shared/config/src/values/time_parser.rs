@@ -133,7 +133,7 @@ impl TenantCalendar {
         }
         // The dates of business hours can also be ranges and movable holidays.
         let date = date_parser::parse_date(&word).ok();
-        let date = date.filter(|date| date.to_month == 0 && date.feast == 0)?;
+        let date = date.filter(|date| date.to_month == 0 && date.day != 0)?;
         let (month, day) = (i8::try_from(date.month).ok()?, i8::try_from(date.day).ok()?);
         match date.year {
             0 => nearest.find(|other| (other.month(), other.day()) == (month, day)),

@@ -139,7 +139,7 @@ fn normalise_customer(customer: &mut Customer, inbox_type: InboxType) {
             }
             *verified = true;
         }
-        InboxType::Api | InboxType::Chat | InboxType::Unspecified => {}
+        InboxType::Api | InboxType::Chat | InboxType::Voicemail | InboxType::Unspecified => {}
     }
     *email = email_key(email);
     for text in [address, name, phone, external_id] {

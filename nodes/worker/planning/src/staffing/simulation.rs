@@ -189,7 +189,7 @@ impl SimulatedQueue {
         if self.is_voice {
             Document::Number(Number { name, queue, priority, ..Number::default() })
         } else {
-            let route = Some(InboxRoute { queue });
+            let route = Some(InboxRoute { queue, flow: String::new() });
             Document::Inbox(Inbox { name, route, priority, ..Inbox::default() }.into())
         }
     }

@@ -136,7 +136,13 @@ impl RandomCalls {
     fn finish_prompt(&mut self) -> Option<Kind> {
         let order = self.choose_leg(|order| announcement(order).is_some())?;
         let (call, leg, tenure) = (order.call, order.leg, order.tenure);
-        Some(Kind::EndSpeech(EndAnnouncement { call, leg, tenure, number: announcement(&order)? }))
+        Some(Kind::EndSpeech(EndAnnouncement {
+            call,
+            leg,
+            tenure,
+            number: announcement(&order)?,
+            ..Default::default()
+        }))
     }
 
     /// Lets an agent transfer, consult, hold or complete a consultation.

@@ -47,6 +47,7 @@ const SERVICES: &[&str] = &[
     "Admin",
     "Agents",
     "Alerts",
+    "Switches",
     "AuditLog",
     "Calls",
     "Campaigns",

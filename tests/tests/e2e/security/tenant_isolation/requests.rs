@@ -49,6 +49,8 @@ pub(super) fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Val
         ("Agents/UpdateDisposition", json!({ "name": "zebra-agent", "note": "mine" })),
         ("Calls/PlaceCall", json!({ "agent": "zebra-agent", "to": "+491715550123" })),
         ("Calls/PlaceCall", json!({ "queue": "zebra-queue", "to": "+491715550123" })),
+        ("Switches/ListSwitches", json!({})),
+        ("Switches/SetSwitch", json!({ "name": "zebra-other", "on": true })),
         ("Alerts/ListAlerts", json!({})),
         ("Alerts/GetAlertSettings", json!({})),
         ("Alerts/GetAlertSettings", json!({ "queue": "zebra-other" })),

@@ -352,7 +352,13 @@ impl SimulatedCentre {
                 let waited_ms = self.answered_at.get(&call).map(|at| self.now - at);
                 assert!(self.checker.is_some() || waited_ms.is_some_and(|ms| ms < 2_000));
             }
-            let end = EndAnnouncement { call, leg, tenure: 0, number: announcement.number };
+            let end = EndAnnouncement {
+                call,
+                leg,
+                tenure: 0,
+                number: announcement.number,
+                ..Default::default()
+            };
             self.report(3_000, Command::EndSpeech(end));
         }
         let is_customer = leg == self.dialled.get(&call).copied().unwrap_or(1);

@@ -123,7 +123,17 @@ impl RandomScenario {
                     .iter()
                     .find(|(_, row)| row.id() == call)
                     .map_or(0, |(_, row)| row.announcement.number);
-                Kind::EndSpeech(EndAnnouncement { call, leg, tenure: owner_epoch, number })
+                let is_incomplete = Feature::MissingAudioReports
+                    .is_enabled(self.tenant.cx.cluster_version)
+                    && (call + u64::from(number)) % 5 == 0;
+                Kind::EndSpeech(EndAnnouncement {
+                    call,
+                    leg,
+                    tenure: owner_epoch,
+                    number,
+                    is_incomplete,
+                    is_recording_notice: false,
+                })
             }
             570..574 if Feature::Flows.is_enabled(self.tenant.cx.cluster_version) => {
                 let draft = self.tenant.cx.parts.voicemail.active_draft(call);

@@ -572,8 +572,8 @@ impl RandomScenario {
     pub(super) fn question(&mut self, queues: &[String], agents: &[String]) -> Question {
         let act = |random: &mut Self| random.action(queues, agents);
         let keys = vec![
-            FlowKey { key: "9".into(), again: false, action: act(self) },
-            FlowKey { key: "#".into(), again: true, action: None },
+            FlowKey { button: Vec::new(), key: "9".into(), again: false, action: act(self) },
+            FlowKey { button: Vec::new(), key: "#".into(), again: true, action: None },
         ];
         Question {
             prompt: Some(self.speech()),

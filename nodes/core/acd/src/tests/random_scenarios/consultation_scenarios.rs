@@ -86,7 +86,13 @@ impl RandomScenario {
             let (call, leg, tenure) = row.gateway_leg_id(own);
             let number = own.announcement_number(PromptKind::Whisper);
             return Some(match own.desired.is_whisper() {
-                true => Kind::EndSpeech(EndAnnouncement { call, leg, tenure, number }),
+                true => Kind::EndSpeech(EndAnnouncement {
+                    call,
+                    leg,
+                    tenure,
+                    number,
+                    ..Default::default()
+                }),
                 false => Kind::PressDigits(PressDigits { call, leg, digits: "1".into(), tenure }),
             });
         }

@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use core_types::v1::command::Kind;
 use core_types::v1::control_conversation::Action;
 use core_types::v1::{
-    AcceptConversation, ApplyConversationUpdates, ChangeConversationPriority, Channel,
-    ChannelCapacity, CloseConversation, ControlConversation, ConversationContactRecord,
-    ConversationState, ConversationUpdate, DeclineConversation, EndConversationWrapUp, Inbox,
-    InboxRoute, InterruptionRules, LiveConversationQuery, LogInAgent, MakeAgentReady,
-    PickConversation, SegmentKind, SetConversationDisposition, TakeOverConversation,
-    TransferConversation, UpdateTextPresence, UserRole, VisitorChange, WaitForCustomer,
+    AcceptConversation, AdvanceTextFlows, ApplyConversationUpdates, ChangeConversationPriority,
+    Channel, ChannelCapacity, CloseConversation, ControlConversation, ConversationContactRecord,
+    ConversationState, ConversationUpdate, DeclineConversation, EndConversationWrapUp, Flow,
+    FlowKey, FlowStep, Inbox, InboxRoute, InboxType, InterruptionRules, LiveConversationQuery,
+    LogInAgent, MakeAgentReady, PickConversation, Question, SegmentKind,
+    SetConversationDisposition, TakeOverConversation, TransferConversation, UpdateTextPresence,
+    UserRole, VisitorChange, WaitForCustomer, flow_step,
 };
 
 use super::{RandomScenario, STEPS};
@@ -125,11 +126,28 @@ impl RandomScenario {
             }
         }
 
+        let key = |key: &str, action: crate::Action| FlowKey {
+            key: key.into(),
+            action: Some(action.into()),
+            ..FlowKey::default()
+        };
+        let keys = vec![
+            key("1", crate::Action::MoveTo("q2".into())),
+            key("2", crate::Action::HangUp(Default::default())),
+        ];
+        let kind = Some(flow_step::Kind::Ask(Question { keys, tries: 2, ..Question::default() }));
+        let steps = vec![FlowStep { kind, ..FlowStep::default() }];
+        documents.push(Document::Flow(Flow { name: "menu".into(), steps, agent_request: None }));
+
         for number in 1..4 {
             let queue = if self.rng.u8(..) < 50 { self.rng.u8(0..4) } else { number };
             let inbox = Inbox {
                 name: format!("i{number}"),
-                route: Some(InboxRoute { queue: format!("q{queue}") }),
+                route: Some(InboxRoute {
+                    queue: format!("q{queue}"),
+                    flow: self.text(&["", "", "", "", "f0", "menu"]),
+                }),
+                r#type: InboxType::Chat.into(),
                 priority: self.rng.u32(0..10),
                 ..Inbox::default()
             };
@@ -147,8 +165,26 @@ impl RandomScenario {
             (_, 115..120) => Kind::LogInAgent(LogInAgent { agent }),
             (_, 120..135) => Kind::MakeAgentReady(MakeAgentReady { agent }),
             (_, 135..140) => self.presence_update(agent),
+            (_, 140..220) => self.run_due_flows().unwrap_or(command),
             _ => command,
         }
+    }
+
+    /// Runs flows as the leader's hub does.
+    fn run_due_flows(&mut self) -> Option<Command> {
+        let last_text = self.text(&["1", "2", "what?"]);
+        let input = |due| crate::TextFlowInput {
+            due,
+            first: Default::default(),
+            last_text: last_text.clone(),
+        };
+        let runs = self
+            .tenant
+            .due_text_flows(3)
+            .into_iter()
+            .filter_map(|due| self.tenant.run_text_flow(&input(due)));
+        let flows: Vec<_> = runs.map(|run| run.advance).collect();
+        (!flows.is_empty()).then_some(Kind::AdvanceTextFlows(AdvanceTextFlows { flows }))
     }
 
     fn presence_update(&mut self, agent: String) -> Command {
@@ -327,7 +363,8 @@ fn invariants_hold_while_agents_handle_conversations() {
     // The scenarios must have caused these changes, or the test proves little.
     let expected = "new reopened offered accepted resumed declined no-answer withdrawn transferred \
         taken-over agent-left agent-idle requested customer-idle customer-replied customer-left closed \
-        auto-closed wrap-up-over queue-deleted erased reply-failed started picked follow-up";
+        auto-closed wrap-up-over queue-deleted erased reply-failed started picked follow-up \
+        routed-by-flow closed-by-flow overflow";
     let missing: Vec<_> = expected.split_whitespace().filter(|it| !reasons.contains(*it)).collect();
     assert!(missing.is_empty(), "no event had the reasons {missing:?}");
 }

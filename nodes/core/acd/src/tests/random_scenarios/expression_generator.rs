@@ -3,8 +3,8 @@
 
 use core_types::v1::flow_step::Kind as StepKind;
 use core_types::v1::{
-    CallVariable, ColumnType, ComputedTarget, ComputedTargetKind, FlowSet, FlowStep, Split,
-    SplitBranch, Table, TableColumn, TableRow,
+    CallVariable, ColumnType, ComputedTarget, ComputedTargetKind, FlowSet, FlowStep,
+    ScheduledCallback, Split, SplitBranch, Table, TableColumn, TableRow,
 };
 
 use super::RandomScenario;
@@ -97,8 +97,27 @@ impl RandomScenario {
     }
 
     fn computed_action(&mut self) -> core_types::v1::Action {
-        let action = match self.rng.i32(0..8) {
+        let action = match self.rng.i32(0..10) {
             0 => Action::ReturnToFlow(true),
+            8 | 9 => {
+                let allow = vec!["+49*".to_owned()];
+                let number = ComputedTarget {
+                    kind: ComputedTargetKind::Number.into(),
+                    expr: "'+4930555123'".into(),
+                    allow,
+                };
+                Action::ScheduledCallback(ScheduledCallback {
+                    queue: self.text(&["q0", "q1", "gone"]),
+                    number: self.rng.bool().then_some(number),
+                    at_expr: self.text(&[
+                        "",
+                        "now.time",
+                        "string(now.hour * 100 + now.minute + 1)",
+                        "vars.k0",
+                    ]),
+                    at: String::new(),
+                })
+            }
             kind @ 1..=4 => Action::Computed(ComputedTarget {
                 kind: ComputedTargetKind::try_from(kind).expect("the kind exists").into(),
                 expr: self.text(&NAMES),

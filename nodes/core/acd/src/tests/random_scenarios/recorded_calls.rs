@@ -122,6 +122,7 @@ impl RandomScenario {
         self.replica = self.tenant.clone();
         for step in 0..STEPS {
             if step % 100 == 99 {
+                assert_eq!(self.tenant.check(), Ok(()));
                 self.replica = Tenant::restore_with_limits(&self.tenant.save(), small_limits())
                     .expect("a fresh snapshot can be restored");
             }

@@ -90,7 +90,13 @@ impl RandomScenario {
             }
             // A call that does not listen is usually reading a value back.
             choice if choice == 1 || (number == 0 && choice > 4) => {
-                Kind::EndSpeech(EndAnnouncement { call, leg, tenure: 0, number: announcement })
+                Kind::EndSpeech(EndAnnouncement {
+                    call,
+                    leg,
+                    tenure: 0,
+                    number: announcement,
+                    ..Default::default()
+                })
             }
             choice => Kind::ReportSpeech(ReportSpeech {
                 call,

@@ -31,7 +31,7 @@ pub(super) fn add_documents(rng: &mut Rng, documents: &mut Vec<Document>) {
         documents.push(Document::Inbox(Box::new(Inbox {
             name: format!("i{index}"),
             r#type: InboxType::Api.into(),
-            route: Some(InboxRoute { queue: queue.name.clone() }),
+            route: Some(InboxRoute { queue: queue.name.clone(), flow: String::new() }),
             priority: if rng.bool() { 0 } else { rng.u32(3..7) },
             skills: if rng.u8(..4) == 0 { vec![random_skill(rng)] } else { Vec::new() },
             ..Inbox::default()

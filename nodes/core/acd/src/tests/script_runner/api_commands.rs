@@ -41,6 +41,7 @@ impl GoldenScriptRunner {
             request_digest: to.bytes().map(u64::from).sum(),
             by: text("by"),
             country: Some(germany),
+            at_ms: 0,
             to,
         }));
     }

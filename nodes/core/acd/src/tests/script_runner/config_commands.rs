@@ -78,7 +78,10 @@ impl GoldenScriptRunner {
             ["inbox", name, queue] => {
                 let inbox = Inbox {
                     name: (*name).to_owned(),
-                    route: Some(InboxRoute { queue: (*queue).to_owned() }),
+                    route: Some(InboxRoute {
+                        queue: (*queue).to_owned(),
+                        flow: text_setting(settings, "flow"),
+                    }),
                     priority: integer_setting(settings, "priority"),
                     skills: parse_skills(settings.get("skills").copied().unwrap_or_default()),
                     ..Inbox::default()
@@ -279,6 +282,7 @@ fn condition(settings: &ScriptLineSettings<'_>) -> Condition {
         closed: text_setting(settings, "when-closed"),
         open: text_setting(settings, "when-open"),
         region: text_setting(settings, "region"),
+        switch: text_setting(settings, "switch"),
         expr: text_setting(settings, "expr"),
         forwarded_from: settings
             .get("forwarded-from")

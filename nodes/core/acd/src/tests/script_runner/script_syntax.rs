@@ -47,6 +47,7 @@ pub(super) fn describe_request(request: &ExternalServiceRequest) -> String {
     if let Some(VoicemailEmailOrder {
         message,
         to,
+        inbox: _,
         agent,
         left_ms,
         offset_seconds,

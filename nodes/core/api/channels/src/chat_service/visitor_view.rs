@@ -17,6 +17,9 @@ pub(super) fn update(change: ConversationChange, title_of: impl Fn(&str) -> Stri
     let live = change.live.unwrap_or_default();
     let status = match live.state() {
         _ if live.customer_left => ended(),
+        _ if !live.flow.is_empty() => {
+            ChatStatus { state: "menu".to_owned(), ..ChatStatus::default() }
+        }
         // An agent who has only been offered the chat is not named.
         State::Queued | State::Offered => ChatStatus {
             state: "queued".to_owned(),
@@ -80,6 +83,7 @@ fn message(stored: ConversationMessage, title_of: &impl Fn(&str) -> String) -> O
         agent: title_of(&stored.author),
         sent_ms: stored.sent_ms,
         text: stored.text,
+        buttons: stored.buttons,
         attachments: stored.attachments.into_iter().map(attachment).collect(),
     })
 }

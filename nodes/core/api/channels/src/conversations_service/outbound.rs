@@ -59,6 +59,11 @@ impl ConversationsService {
                 (email.to, email.cc) = recipients(inbox, &[to], &cc)?;
                 email.to.concat()
             }
+            InboxType::Voicemail => {
+                return Err(Status::failed_precondition(
+                    "nothing is sent from an inbox for voicemail",
+                ));
+            }
             _ if !cc.is_empty() => {
                 return Err(Status::invalid_argument("cc: only an e-mail has copies"));
             }

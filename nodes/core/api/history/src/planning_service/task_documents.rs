@@ -128,7 +128,10 @@ impl Requester {
                 ..Number::default()
             }),
             Kind::Inbox(inbox) => Kind::Inbox(Box::new(Inbox {
-                route: inbox.route.clone(),
+                route: inbox
+                    .route
+                    .clone()
+                    .map(|it| proto::v1::InboxRoute { flow: String::new(), ..it }),
                 priority: inbox.priority,
                 ..Inbox::default()
             })),

@@ -104,7 +104,12 @@ fn key_that_ends_the_listening_does_not_replay_the_question() {
             && let Some(flow_step::Kind::Ask(question)) = &mut flow.steps[0].kind
         {
             let action = Some(action::Kind::Jump("pause".to_owned()).into());
-            question.keys.push(FlowKey { key: "1".to_owned(), again: false, action });
+            question.keys.push(FlowKey {
+                button: Vec::new(),
+                key: "1".to_owned(),
+                again: false,
+                action,
+            });
             let kind = Some(flow_step::Kind::WaitSeconds(1));
             flow.steps.push(FlowStep { label: "pause".to_owned(), kind, ..FlowStep::default() });
         }

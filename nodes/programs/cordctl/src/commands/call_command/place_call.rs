@@ -4,13 +4,15 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use clap::Args;
 use proto::v1::{
-    GetCallRequest, PlaceCallRequest, admin_client::AdminClient, calls_client::CallsClient,
+    GetCallRequest, GetStatusRequest, PlaceCallRequest, admin_client::AdminClient,
+    calls_client::CallsClient,
 };
 
 use super::{call_view::show, parse_variable};
 use crate::{
     cli_error::CliError,
     cluster_connection::{ClusterConnection, current_user},
+    local_time_parsing::{TimeArg, parse_time},
     output_rendering::OutputRenderer,
 };
 
@@ -27,6 +29,9 @@ pub(crate) struct PlaceArgs {
     /// Request a callback, which waits in this queue for the next agent.
     #[arg(long, group = "caller", value_name = "NAME")]
     queue: Option<String>,
+    /// Earliest time of the callback, in the contact centre's time zone, such as "tomorrow 9:00".
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true, conflicts_with = "agent")]
+    at: Option<TimeArg>,
     /// Set a call variable. Repeat it for each.
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = parse_variable)]
     variables: Vec<(String, String)>,
@@ -43,6 +48,16 @@ pub(super) async fn run(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
+    let zone = match &args.at {
+        Some(at) if at.is_local() => {
+            cluster
+                .send("call place", GetStatusRequest::default(), AdminClient::get_status)
+                .await?
+                .time_zone
+        }
+        _ => String::new(),
+    };
+
     // The request is repeated on another node if one fails, which must not place a second call.
     let random_key = || format!("cordctl-{:016x}", RandomState::new().hash_one(0));
     let request = PlaceCallRequest {
@@ -53,6 +68,8 @@ pub(super) async fn run(
         auto_answer: args.auto_answer,
         request_id: args.idempotency_key.filter(|key| !key.is_empty()).unwrap_or_else(random_key),
         by: current_user(),
+        at_ms: args.at.map_or(0, |at| at.future_ms(&zone)),
+        at: String::new(),
     };
     let placed = cluster.send("call place", request, CallsClient::place_call).await?;
 

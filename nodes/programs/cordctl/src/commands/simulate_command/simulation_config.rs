@@ -112,7 +112,10 @@ pub(in crate::commands) fn for_shard(documents: &[Document]) -> Vec<what_if_anal
     documents.into_iter().chain(zones).filter_map(|document| document.kind).collect()
 }
 
-fn invalid_configuration(what: &'static str, errors: &[DocumentError]) -> CliError {
+pub(in crate::commands) fn invalid_configuration(
+    what: &'static str,
+    errors: &[DocumentError],
+) -> CliError {
     let errors = errors.iter().map(|error| sanitize(&config::format_error(error))).collect();
     CliError::InvalidSimulation { what, errors }
 }

@@ -261,6 +261,7 @@ pub(super) fn call_explanation() -> CallExplanation {
     };
     let record = |at_ms, kind| Record { at_ms, kind: Some(kind), ..Record::default() };
     CallExplanation {
+        waiting_reason: String::new(),
         info: Some(call("ended")),
         conversation: None,
         records: vec![

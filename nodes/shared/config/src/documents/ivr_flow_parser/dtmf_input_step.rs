@@ -1,10 +1,12 @@
 //! Parses the `ask` step of an IVR flow, which collects DTMF input or speech.
 
+use std::collections::BTreeSet;
+
 use api_types::v1::{Document, FlowKey, FlowStep, Question, document, flow_step};
 use cluster_version::Feature;
 
 use super::{FLOW_ACTIONS, slot_step, speech_intents::parse_speech_input};
-use crate::documents::audio_prompt_yaml::parse_speech;
+use crate::documents::audio_prompt_yaml::{parse_speech, parse_texts};
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
     yaml_field_reader::{YamlFieldReader, reject_ineffective},
@@ -72,7 +74,37 @@ pub(super) fn parse_ask_step(
         }
         None => {}
     }
+    parse_buttons(&mut question.keys, fields, diagnostics);
     question
+}
+
+/// Gives the keys of a menu the texts of their buttons.
+fn parse_buttons(
+    keys: &mut [FlowKey],
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) {
+    let Some(node) = fields.take("buttons", diagnostics) else { return };
+    let mut seen = BTreeSet::new();
+    for (path, entry) in
+        read_entries(node, &fields.path_of("buttons"), DTMF_KEYS.len(), diagnostics)
+    {
+        let texts = parse_texts(entry.node, &path, limits::BUTTON_CHARS_MAX, diagnostics);
+        if !texts.iter().all(|it| seen.insert((it.language.clone(), it.text.to_lowercase()))) {
+            diagnostics.report(
+                entry.line,
+                &path,
+                "another button has the same text",
+                "a text for each key",
+            );
+        }
+        match keys.iter_mut().find(|it| it.key == entry.key) {
+            Some(key) => key.button = texts,
+            None => {
+                diagnostics.report(entry.line, &path, "the menu has no such key", "a key of `keys`")
+            }
+        }
+    }
 }
 
 /// Adds `always-confirm` and `keypad-prompt`, which need a step that accepts speech.
@@ -185,7 +217,7 @@ fn parse_menu_keys(
             routing_rules::parse_action(entry.node, &path, &FLOW_ACTIONS, diagnostics)
         };
         if again || action.is_some() {
-            found.push(FlowKey { key, again, action });
+            found.push(FlowKey { key, again, action, button: Vec::new() });
         }
     }
     found.sort_by(|one, other| one.key.cmp(&other.key));

@@ -9,7 +9,10 @@ use super::{
     set_step::print_set_step, slot_step::print_slot, speech_intents::print_intent,
     speech_menu_settings::print_menu_settings, voice_bot_step::print_bot_step,
 };
-use crate::documents::{audio_prompt_yaml::print_speech, routing_yaml, sms};
+use crate::documents::{
+    audio_prompt_yaml::{print_speech, print_texts_by_language},
+    routing_yaml, sms,
+};
 use crate::yaml::yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration};
 
 pub(crate) fn print_flow(flow: &Flow) -> YamlMappingBuilder {
@@ -95,6 +98,10 @@ fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappi
         .map("intents", question.intents.iter().map(print_intent));
     mapping = print_menu_settings(mapping, question)
         .map("keys", question.keys.iter().map(|known| (known.key.clone(), key(known))));
+
+    let buttons = question.keys.iter().filter(|it| !it.button.is_empty());
+    mapping = mapping
+        .map("buttons", buttons.map(|it| (it.key.clone(), print_texts_by_language(&it.button))));
     match &question.otherwise {
         Some(act) => mapping.with("otherwise", routing_yaml::print_action(act)),
         None => mapping,

@@ -186,7 +186,11 @@ fn continues_after(action: &Action, step: &FlowStep) -> bool {
 fn may_return(act: &Action) -> bool {
     match &act.kind {
         Some(action::Kind::Go(target)) => !matches!(target.kind, Some(target::Kind::Flow(_))),
-        Some(action::Kind::CallBack(_) | action::Kind::Computed(_)) => true,
+        Some(
+            action::Kind::CallBack(_)
+            | action::Kind::ScheduledCallback(_)
+            | action::Kind::Computed(_),
+        ) => true,
         _ => continues_after_choice(act),
     }
 }

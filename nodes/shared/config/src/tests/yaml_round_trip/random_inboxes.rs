@@ -48,7 +48,7 @@ impl RandomConfigGenerator {
         let mut inbox = Inbox {
             name: self.name(),
             r#type: self.0.i32(1..=4),
-            route: Some(InboxRoute { queue: self.name() }),
+            route: Some(InboxRoute { queue: self.name(), flow: self.maybe_name() }),
             priority: self.0.u32(0..=9),
             skills: self.skill_requirements(),
             ..Inbox::default()
@@ -61,7 +61,7 @@ impl RandomConfigGenerator {
             }
             InboxType::Sms => inbox.provider = self.name(),
             InboxType::Email => inbox.email = Some(self.email_settings()),
-            InboxType::Api | InboxType::Unspecified => {}
+            InboxType::Api | InboxType::Voicemail | InboxType::Unspecified => {}
         }
         inbox
     }

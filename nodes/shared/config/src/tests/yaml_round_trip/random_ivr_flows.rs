@@ -22,7 +22,7 @@ impl RandomConfigGenerator {
             },
         };
         let mut wordings: Vec<_> =
-            ["de", "en", "no"].into_iter().map(|language| wording(self, language)).collect();
+            ["de", "fr-CA", "no"].into_iter().map(|language| wording(self, language)).collect();
         wordings.retain(|_| self.0.bool());
         if wordings.is_empty() {
             wordings.push(wording(self, ""));
@@ -53,7 +53,11 @@ impl RandomConfigGenerator {
         if let Some(ActionKind::Ask(ask)) = steps.first_mut().and_then(|step| step.kind.as_mut())
             && ask.keep.is_empty()
         {
-            ask.keys.push(FlowKey { key: "9".to_owned(), again: false, action: Some(back) });
+            ask.keys.push(FlowKey {
+                key: "9".to_owned(),
+                action: Some(back),
+                ..FlowKey::default()
+            });
         }
         steps.push(FlowStep {
             kind: Some(ActionKind::Act(self.exit_step_action())),
@@ -64,7 +68,24 @@ impl RandomConfigGenerator {
     }
 
     fn exit_step_action(&mut self) -> Action {
-        match self.0.u8(0..3) {
+        match self.0.u8(0..4) {
+            3 => {
+                let (at, at_expr) =
+                    [("17:30", ""), ("0900", ""), ("", "vars.time")][self.0.usize(0..3)];
+                let kind = ComputedTargetKind::Number.into();
+                let number = self.0.bool().then(|| ComputedTarget {
+                    kind,
+                    expr: "caller".into(),
+                    allow: vec!["+1*".into()],
+                });
+                let callback = ScheduledCallback {
+                    queue: self.name(),
+                    number,
+                    at: at.into(),
+                    at_expr: at_expr.into(),
+                };
+                action::Kind::ScheduledCallback(callback).into()
+            }
             0 => action::Kind::CallBack(self.name()).into(),
             1 => action::Kind::HangUp(HangUp { prompt: self.maybe_name(), sip_status: 0 }).into(),
             _ => action::Kind::Go(Target { kind: Some(target::Kind::Queue(self.name())) }).into(),
@@ -234,11 +255,16 @@ impl RandomConfigGenerator {
                 extensions: self.maybe(&limits::EXTENSION_DIGITS),
                 intents: if is_spoken { self.intents() } else { Vec::new() },
                 keys: vec![
-                    FlowKey { key: "#".to_owned(), again: true, action: None },
+                    FlowKey {
+                        key: "#".to_owned(),
+                        again: true,
+                        action: None,
+                        button: self.texts(),
+                    },
                     FlowKey {
                         key: "1".to_owned(),
-                        again: false,
                         action: Some(self.exit_step_action()),
+                        ..FlowKey::default()
                     },
                 ],
                 ..question
@@ -278,10 +304,23 @@ impl RandomConfigGenerator {
         vec![named, SpeechIntent { name: "yes".to_owned(), action, ..SpeechIntent::default() }]
     }
 
+    fn texts(&mut self) -> Vec<PromptTranslation> {
+        let text = |language: &&str| PromptTranslation {
+            language: (*language).into(),
+            text: "{a}: #1".into(),
+            sound: String::new(),
+        };
+        [&[""][..], &["no"], &["no", "pt-BR"]][self.0.usize(0..3)].iter().map(text).collect()
+    }
+
     fn speech(&mut self) -> Speech {
         let value =
-            SpeechPart { spoken: self.0.i32(1..=7), value: self.name(), prompt: String::new() };
+            SpeechPart { spoken: self.0.i32(1..=7), value: self.name(), ..SpeechPart::default() };
         let prompt = SpeechPart { prompt: self.name(), ..SpeechPart::default() };
-        Speech { parts: if self.0.bool() { vec![prompt, value] } else { vec![prompt] } }
+        let text = SpeechPart { text: self.texts(), ..SpeechPart::default() };
+        let mut parts = vec![prompt, text, value];
+        parts.rotate_left(self.0.usize(0..3));
+        parts.truncate(self.0.usize(1..=3));
+        Speech { parts }
     }
 }

@@ -346,6 +346,12 @@ impl<'a> Planner<'a> {
             return Ok(None);
         }
 
+        if found.values.inbox_type() == InboxType::Voicemail {
+            return Ok(Some(refused(
+                "a voicemail cannot be answered in writing; call the customer, and add a note",
+            )));
+        }
+
         let (_, address) = found.sender();
         let has_recipient = message.email.as_ref().is_some_and(|email| !email.to.is_empty());
         if found.values.inbox_type() == InboxType::Email && !address.contains('@') && !has_recipient

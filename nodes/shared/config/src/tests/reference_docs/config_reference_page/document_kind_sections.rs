@@ -50,7 +50,7 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
         row("dates", source, mapping(formatted("date", "date"), hours, limits::DATES_MAX))
     };
     match kind_name {
-        "Skill" | "Category" | "Group" => Vec::new(),
+        "Skill" | "Category" | "Group" | "Switch" => Vec::new(),
         "Schedule" => vec![
             row("zone", "Schedule.zone", time_zone()),
             row("hours", "Schedule.hours", weekly_hours()).required(),

@@ -33,11 +33,19 @@ fn or_computed(constant: ValueType) -> ValueType {
     either([constant, section("computed-value", "computed value")])
 }
 
+fn translated(max_chars: usize) -> ValueType {
+    let language = formatted("language", "language");
+    either([
+        text(max_chars),
+        mapping(language, text(max_chars).worded("text"), limits::LANGUAGES_MAX),
+    ])
+}
+
 fn speech() -> ValueType {
     let formats = definition("SpokenAs").members.iter().filter(|it| !it.comment.is_empty());
     let spoken_variable = mapping(words(formats.map(|format| format.name)), variable(), 1);
-    let part = either([Reference("Prompt"), spoken_variable])
-        .worded("prompt names or variables as `{ FORMAT: VARIABLE }`");
+    let part = either([Reference("Prompt"), spoken_variable, section("spoken-text", "text")])
+        .worded("prompt names, [texts](#spoken-text) or variables as `{ FORMAT: VARIABLE }`");
     one_or_more(part, limits::SPEECH_PARTS_MAX)
 }
 
@@ -102,6 +110,16 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
                 "keys",
                 "Question.keys",
                 mapping(dtmf_key(), either([action(&FLOW_ACTIONS), words(["again"])]), None),
+            ),
+            row(
+                "buttons",
+                "FlowKey.button",
+                mapping(
+                    dtmf_key(),
+                    translated(limits::BUTTON_CHARS_MAX)
+                        .worded("text, or a text for each language"),
+                    None,
+                ),
             ),
             row(
                 "intents",
@@ -178,7 +196,7 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row(
                 "language",
                 "FlowSet.language",
-                or_computed(formatted("language", "language code, such as `de`")),
+                or_computed(formatted("language", "language tag, such as `de` or `fr-CA`")),
             ),
             row(
                 "data",
@@ -195,6 +213,11 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         "### Computed value",
         "A value of a `set` step that is the result of an expression. It requires cluster version 16.",
         &[described("expr", expression(), "The expression. If it fails, the step sets nothing, and takes its `otherwise` action.").required()],
+    );
+    page.section(
+        "### Spoken text",
+        "A part of `say` or `ask` that needs no Prompt document. In a chat or an SMS, it is sent as it is.",
+        &[row("text", "SpeechPart.text", translated(api_types::SENTENCE_CHARS_MAX)).required()],
     );
     let percent = integer("percent", "SplitBranch.percent", &limits::SPLIT_PERCENT);
     page.nested("Split branch", "SplitBranch", &[percent.required()]);
@@ -291,6 +314,8 @@ pub(super) fn conditions(page: &mut ConfigReferencePage) {
             row("of", "Condition.queue", Reference("Queue")),
             row("open", "Condition.open", Reference("Schedule")),
             row("closed", "Condition.closed", Reference("Schedule")),
+            row("holiday", "Condition.holiday", Reference("Schedule")),
+            row("switch", "Condition.switch", Reference("Switch")),
             row("region", "Condition.region", Reference("Region")),
             row("caller", "Condition.caller", Reference("Caller")),
             row(
@@ -373,7 +398,11 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
         row("announce", "Action.announce", Reference("Prompt")),
         row("offer-callback", "Action.offer_callback", Empty),
         row("take-callback", "Action.take_callback", Empty),
-        row("callback", "Action.call_back", Reference("Queue")),
+        row(
+            "callback",
+            "Action.call_back",
+            either([Reference("Queue"), section("scheduled-callback", "scheduled callback")]),
+        ),
         row("jump", "Action.jump", name()),
         row("call", "Action.call", Reference("Flow")),
         row("return", "Action.return_to_flow", Empty),
@@ -395,6 +424,19 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
                         call that is sent to another queue with `queue` or `move-to` keeps its accumulated waiting \
                         time.";
     page.section("## Actions", introduction, &rows);
+    page.nested(
+        "Scheduled callback",
+        "ScheduledCallback",
+        &[
+            row("queue", "ScheduledCallback.queue", Reference("Queue")).required(),
+            row(
+                "number",
+                "ScheduledCallback.number",
+                section("computed-destination", "computed destination"),
+            ),
+            row("at", "ScheduledCallback.at", or_computed(formatted("free", "time"))),
+        ],
+    );
     page.nested(
         "Hang-up settings",
         "HangUp",

@@ -1,0 +1,170 @@
+//! Runs the flows of a tenant's inboxes, with the customers' messages that the shard lacks (ADR 0180).
+//!
+//! A run's messages are stored before its result is committed. After a failure the run is repeated, and the
+//! store recognises them by their IDs.
+
+use std::{collections::HashMap, time::Duration};
+
+use acd::{DueFlow, MessageFacts, TextFlowInput, TextFlowRun};
+use futures::future::join_all;
+use proto::v1::{
+    AdvanceTextFlows, Conversation, ConversationMessage, ConversationMessageKind, MessageRange,
+    NewMessage, TextFlowAdvance, command,
+};
+use tokio::time::sleep;
+use tonic::{Code, Status};
+
+use super::{ConversationTenant, tenant_hub::TenantHub};
+
+const BATCH_MAX: usize = 100;
+const SUBMIT_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// How much of a text a condition sees.
+const TEXT_CHARS_MAX: usize = 4_000;
+
+impl TenantHub {
+    /// Runs until this node stops leading the tenant.
+    pub(super) async fn run_flows(&self) -> Result<(), Status> {
+        loop {
+            let due = self.read_shard(|tenant, _| tenant.due_text_flows(BATCH_MAX)).await?;
+            if due.is_empty() {
+                self.has_due_flows.notified().await;
+                continue;
+            }
+            match Box::pin(self.advance_flows(due)).await {
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(error) => {
+                    tracing::debug!(self.tenant, %error, "cannot run the flows of conversations")
+                }
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Returns true if any flow has advanced.
+    async fn advance_flows(&self, due: Vec<DueFlow>) -> Result<bool, Status> {
+        let tenant = self.node.tenant_by_number(self.tenant).await?;
+        let firsts = self.read_one_each(&tenant, due.iter().map(|it| (it.conversation, 1))).await?;
+        let later = due.iter().filter(|it| it.last_customer_message > 1);
+        let lasts = self
+            .read_one_each(&tenant, later.map(|it| (it.conversation, it.last_customer_message)))
+            .await?;
+
+        let input = |due: DueFlow| {
+            let first = firsts.get(&due.conversation)?;
+            let last =
+                if due.last_customer_message > 1 { lasts.get(&due.conversation)? } else { first };
+            Some(TextFlowInput {
+                due,
+                first: facts(&tenant, first)?,
+                last_text: cut(&last.messages.first()?.text),
+            })
+        };
+        let inputs: Vec<TextFlowInput> = due.into_iter().filter_map(input).collect();
+        let run_all = move |tenant: &acd::Tenant, _: u64| {
+            let runs = inputs.iter().filter_map(|it| Some((it.due, tenant.run_text_flow(it)?)));
+            runs.collect::<Vec<_>>()
+        };
+
+        let mut sending = Vec::new();
+        for (due, run) in self.read_shard(run_all).await? {
+            let inbox = firsts.get(&due.conversation).and_then(|it| tenant.inbox(&it.inbox));
+            let new = inbox.map(|it| tenant.new_message(it)).unwrap_or_default();
+            sending.push(Box::pin(self.send_messages(new, due, run)));
+        }
+        let flows: Vec<TextFlowAdvance> = join_all(sending).await.into_iter().flatten().collect();
+        if flows.is_empty() {
+            return Ok(false);
+        }
+
+        let command = command::Kind::AdvanceTextFlows(AdvanceTextFlows { flows });
+        Ok(Box::pin(self.node.shards.submit(self.tenant, command, SUBMIT_TIMEOUT)).await?.is_ok())
+    }
+
+    /// Reads conversations, each with the message that has the given number.
+    async fn read_one_each(
+        &self,
+        tenant: &ConversationTenant,
+        messages: impl Iterator<Item = (u64, u32)>,
+    ) -> Result<HashMap<u64, Conversation>, Status> {
+        let range = |(conversation, number): (u64, u32)| MessageRange {
+            conversation,
+            after: number - 1,
+            limit: 1,
+        };
+        let ranges: Vec<MessageRange> = messages.map(range).collect();
+        if ranges.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let found = Box::pin(self.node.read(tenant, None, ranges)).await?;
+        Ok(found.into_iter().map(|it| (it.id, it)).collect())
+    }
+
+    /// Stores a run's messages in their order. Returns `None` if the run must be repeated.
+    async fn send_messages(
+        &self,
+        new: NewMessage,
+        due: DueFlow,
+        run: TextFlowRun,
+    ) -> Option<TextFlowAdvance> {
+        let TextFlowRun { messages, mut advance, .. } = run;
+        let turn = advance.state.as_ref()?.turn;
+        for (index, message) in messages.into_iter().enumerate() {
+            let message = ConversationMessage {
+                id: format!("flow-{}-{turn}-{index}", due.last_customer_message),
+                kind: ConversationMessageKind::AutoReply.into(),
+                text: message.text,
+                buttons: message.buttons,
+                ..ConversationMessage::default()
+            };
+            let new = NewMessage {
+                conversation: due.conversation,
+                message: Some(message),
+                ..new.clone()
+            };
+            match Box::pin(self.append(Box::new(new))).await {
+                Ok(_) => {}
+                // The reason, such as an opt-out, may name the customer.
+                Err(status) if status.code() == Code::FailedPrecondition => {
+                    advance
+                        .notices
+                        .push("a message of the flow was refused, and not sent".to_owned());
+                }
+                Err(_) => return None,
+            }
+        }
+        Some(advance)
+    }
+}
+
+fn facts(tenant: &ConversationTenant, conversation: &Conversation) -> Option<MessageFacts> {
+    let message = conversation.messages.first()?;
+    let customer = conversation.customer.clone().unwrap_or_default();
+    let chat = tenant.inbox(&conversation.inbox).and_then(|it| it.chat.as_ref());
+    // The answers of a chat's form are stored as notices of its first message.
+    let questions = chat.iter().flat_map(|it| &it.questions).map(String::as_str).chain(["Page"]);
+    let answer = |question: &str| {
+        let answer =
+            message.notices.iter().find_map(|it| it.strip_prefix(question)?.strip_prefix(": "))?;
+        Some((question.to_owned(), answer.to_owned()))
+    };
+
+    Some(MessageFacts {
+        from: if customer.email.is_empty() { customer.phone } else { customer.email },
+        to: message
+            .email
+            .as_ref()
+            .and_then(|it| it.to.first())
+            .map(|it| it.to_lowercase())
+            .unwrap_or_default(),
+        subject: cut(&conversation.subject),
+        text: cut(&message.text),
+        verified: customer.verified,
+        form: questions.filter_map(answer).collect(),
+    })
+}
+
+fn cut(text: &str) -> String {
+    text.chars().take(TEXT_CHARS_MAX).collect()
+}

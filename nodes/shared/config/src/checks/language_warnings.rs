@@ -1,0 +1,117 @@
+//! Warns where a customer would get another language than the one that a flow or the Centre has chosen.
+
+use std::collections::BTreeSet;
+
+use api_types::language_tags::{closest, normalise, primary};
+use api_types::v1::{
+    Document, DocumentError, FlowStep, PromptTranslation, action, document::Kind, flow_step,
+};
+
+use super::pending_change::PendingConfigChange;
+use crate::model::{
+    document_kinds::DocumentKind,
+    document_store::DocumentStore,
+    parsed_document::{ParsedDocument, field_error},
+    reached_documents::reached_documents,
+};
+
+/// The languages in which every gateway has the built-in prompts, numbers and dates.
+const BUILT_IN_LANGUAGES: &str = env!("BUILT_IN_LANGUAGES");
+/// The most documents that one warning names.
+const NAMED_MAX: usize = 5;
+
+pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
+    let mut warnings = Vec::new();
+    for parsed in change.incoming {
+        match &parsed.document.kind {
+            Some(Kind::Centre(centre)) if !centre.language.is_empty() => {
+                warnings.extend(voice_warning(parsed, "language", &centre.language));
+            }
+            Some(Kind::Flow(flow)) => {
+                let mut seen = BTreeSet::from([""]);
+                for (index, step) in flow.steps.iter().enumerate() {
+                    let Some(flow_step::Kind::Set(set)) = &step.kind else { continue };
+                    if seen.insert(&set.language) {
+                        let field = format!("steps[{index}].set.language");
+                        warnings.extend(voice_warning(parsed, &field, &set.language));
+                        warnings.extend(translation_warning(
+                            &change.after,
+                            parsed,
+                            index,
+                            &set.language,
+                        ));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+    warnings
+}
+
+fn voice_warning(parsed: &ParsedDocument, field: &str, language: &str) -> Option<DocumentError> {
+    if normalise(language).as_deref() != Some(language) {
+        let message = format!("{language} is not a language tag, so no prompt is in that language");
+        return Some(field_error(parsed, field, message, "a BCP 47 tag such as en or fr-CA"));
+    }
+    let has_voice =
+        BUILT_IN_LANGUAGES.split(", ").any(|it| it == language || it == primary(language));
+    (!has_voice).then(|| {
+        let message = format!("there is no built-in voice for {language}, so numbers and built-in prompts are in English");
+        field_error(parsed, field, message, format!("{BUILT_IN_LANGUAGES}; or only prompts of your own"))
+    })
+}
+
+/// Names what follows the step that sets a language, here or in other flows and queues, and lacks that language.
+fn translation_warning(
+    store: &DocumentStore,
+    parsed: &ParsedDocument,
+    index: usize,
+    language: &str,
+) -> Option<DocumentError> {
+    let Some(Kind::Flow(flow)) = &parsed.document.kind else { return None };
+    let mut rest = flow.clone();
+    rest.steps.drain(..=index);
+    rest.steps.truncate(rest.steps.iter().position(always_leaves).map_or(usize::MAX, |at| at + 1));
+    let rest = Document { kind: Some(Kind::Flow(rest)), ..Document::clone(&parsed.document) };
+
+    let default = store.language_of(&parsed.document.tenant);
+    let is_default = primary(language) == primary(if default.is_empty() { "en" } else { &default });
+    let lacks = |texts: &[PromptTranslation]| {
+        let has_own = closest(texts, |it| &it.language, language).is_some();
+        !(texts.is_empty()
+            || has_own
+            || is_default && texts.iter().any(|it| it.language.is_empty()))
+    };
+    let is_untranslated = |document: &&Document| match &document.kind {
+        Some(Kind::Prompt(prompt)) => lacks(&prompt.wordings),
+        Some(Kind::Flow(flow)) => flow.steps.iter().any(|step| {
+            let keys = if let Some(flow_step::Kind::Ask(menu)) = &step.kind {
+                &menu.keys[..]
+            } else {
+                &[]
+            };
+            step.speech_parts().iter().any(|it| lacks(&it.text))
+                || keys.iter().any(|it| lacks(&it.button))
+        }),
+        _ => false,
+    };
+
+    let reached = reached_documents(store, [&rest], &["Flow", "Queue", "Prompt"]);
+    let names = reached.into_iter().filter(is_untranslated).filter_map(DocumentKind::of);
+    let names: Vec<String> =
+        names.take(NAMED_MAX).map(|(kind, name)| format!("{} {name}", kind.name)).collect();
+    (!names.is_empty()).then(|| {
+        let message =
+            format!("customers get another language than {language} in {}", names.join(", "));
+        let field = format!("steps[{index}].set.language");
+        field_error(parsed, &field, message, format!("text: {{ {language}: ... }} in each of them"))
+    })
+}
+
+/// Returns true if the steps after this one are probably those of another language.
+fn always_leaves(step: &FlowStep) -> bool {
+    let Some(flow_step::Kind::Act(action)) = &step.kind else { return false };
+    step.when.is_none()
+        && !matches!(action.kind, Some(action::Kind::Call(_) | action::Kind::Recording(_)))
+}
