@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { assertAccessible, assertNoViolations } from './accessible.mjs';
 import { checkRequests } from './chat-requests.mjs';
-import { DESK, PORT, SECRET, apply, arrive, asAdmin, chatIdentity, conversationWith, eventually, examples, serveWebsite, startAnna } from './chat-website.mjs';
+import { DESK, PORT, SECRET, WEBSITE, apply, arrive, asAdmin, chatIdentity, conversationWith, eventually, examples, serveWebsite, startAnna } from './chat-website.mjs';
 import { launchWithTone, requestStep, runScenario } from './people.mjs';
 
 /** @typedef {import('./chat-visitor.mjs').ChatVisitor} Visitor */
@@ -232,6 +232,31 @@ async function leavesMessagesAfterHours() {
 }
 
 await serveWebsite();
+/** An inbox's flow asks with buttons, which work with the keyboard. Typing an option works too. */
+async function answersMenus() {
+  await apply(`{ kind: Flow, name: welcome, steps: [
+      { ask: { text: 'What is it about?' }, keys: { 1: { jump: order }, 2: hang-up }, buttons: { 1: <b>An order</b>, 2: Nothing } },
+      hang-up,
+      { label: order, ask: { text: 'Has it arrived?' }, keys: { 1: hang-up, 2: { queue: web-support } }, buttons: { 1: 'Yes', 2: 'Not yet' } }] }
+--- { kind: Inbox, name: guided, type: chat, origins: ['${WEBSITE}'], route: { queue: web-support, flow: welcome } }`);
+  const visitor = await (await arrive(await newDevice(), { inbox: 'guided' })).open();
+  const { page } = visitor;
+  await visitor.send('Good morning');
+  await page.getByRole('group', { name: 'What is it about?' }).waitFor();
+  assert.equal(await page.getByRole('status').textContent(), '');
+  await assertAccessible(page, 'chat-menu');
+
+  await visitor.button('<b>An order</b>').press('Enter');
+  await visitor.button('Not yet').waitFor();
+  assert.deepEqual(await visitor.log.getByRole('button').allTextContents(), ['Yes', 'Not yet']);
+  await page.keyboard.press('Tab');
+  assert.ok(await hasFocus(visitor.button('Yes')));
+  await visitor.send('not yet');
+  await page.getByRole('status').getByText(/in the queue|Waiting for an agent/).waitFor();
+  assert.equal(await visitor.log.getByRole('button').count(), 0);
+  assert.deepEqual((await visitor.texts()).slice(1), ['Good morning', 'What is it about?', '<b>An order</b>', 'Has it arrived?', 'not yet']);
+}
+
 await runScenario(async () => {
   await apply(FIRST_EXAMPLE);
   const ahead = await arrive(await newDevice());
@@ -254,6 +279,7 @@ await runScenario(async () => {
   await endsAndRatesOnSmallPhone(visitor, id);
   await signedUserResumesElsewhereAndLeavesNothingBehind();
   await answersQuestionsAndSwitchesToEmail();
+  await answersMenus();
   await leavesMessagesAfterHours();
 
   for (const [language, name] of Object.entries({ de: 'Chat öffnen', ru: 'Открыть чат', 'es-MX': 'Abrir el chat' })) {

@@ -1,14 +1,12 @@
-// A manager fills a table, and builds a flow that reads it, with a sub-flow, a comparison and a split.
+// A manager fills a table, and builds a flow that reads it, with a sub-flow, a comparison and a split. The steps of `flow-features.mjs` follow.
 import assert from 'node:assert/strict';
+import { addAndSetSwitch, apply, editTextsButtonsAndCallback, get, importLargestTable } from './flow-features.mjs';
 import { addStep, button, checkPage, choose, group, publish } from './ivr-editor.mjs';
 import { launchWithTone, logIn, runScenario, visit, waitVisible } from './people.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 const [, , address = ''] = process.argv;
-
-/** @param {Page} page @param {string} path */
-const get = (page, path) => page.evaluate(async (url) => (await fetch(url)).json(), `/api/v1/config/${path}`);
 
 /** Opens a dialog with a button, and fills in its fields. @param {Page} page @param {string} name @param {Record<string, string>} values */
 async function fillDialog(page, name, values) {
@@ -69,7 +67,22 @@ async function buildFlow(page) {
 }
 
 await runScenario(async () => {
-  const otto = await logIn(await visit(await launchWithTone(440), address), 'otto');
+  const browser = await launchWithTone(440);
+  const otto = await logIn(await visit(browser, address), 'otto');
   await fillTable(otto);
   await buildFlow(otto);
+
+  const petra = await logIn(await visit(browser, address), 'petra');
+  await waitVisible(button(petra, 'Log out'));
+  await addAndSetSwitch(otto, petra);
+  await editTextsButtonsAndCallback(otto);
+
+  const ada = await logIn(await visit(browser, address), 'ada@acme', 'ada-secret');
+  await waitVisible(button(ada, 'Log out'));
+  await apply(ada, [
+    { kind: 'Role', name: 'tables', base: 'operator', scopes: ['tables'] },
+    { kind: 'Agent', name: 'tom', password: 'tom-secret', role: 'operator', custom_role: 'tables' },
+    { kind: 'Table', name: 'customers', columns: { code: 'text', old: 'text' }, rows: { 1: { code: 'a' } } },
+  ]);
+  await importLargestTable(await logIn(await visit(browser, address), 'tom@acme', 'tom-secret'));
 });

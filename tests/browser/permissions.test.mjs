@@ -48,3 +48,9 @@ test('the new documents of a flow and its copies are in its unit', () => {
   assert.deepEqual([...documents.values()].map((document) => document['unit']), ['claims', undefined, 'claims']);
   assert.deepEqual(copyFlow('f', documents, 'g', 'G').map((document) => document['unit']), ['claims', 'claims']);
 });
+
+test('the scope tables opens only tables and switches, which the scope config changes too', () => {
+  const manager = admin({ role: 'operator', scopes: ['tables'] });
+  assert.deepEqual(['tables', 'switches', 'queues', 'centres', 'yaml', 'versions', 'retention'].filter((id) => isPageOffered(id, manager)), ['tables', 'switches']);
+  assert.deepEqual([['tables'], ['config'], ['tables:read'], ['users']].map((scopes) => canChange(admin({ scopes }), 'Table')), [true, true, false, false]);
+});

@@ -1,10 +1,12 @@
 // The forms of queues and inboxes, whose fields depend on a choice that is made when the document is added: the channel or the type.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { hasTextRouting } from '../api/cluster-version.ts';
 import type { DocumentEditor } from '../config/document-editor.tsx';
 import { fieldLabel, valueLabel } from '../config/labels.ts';
 import { QueueChannelsContext } from '../config/reference-picker.tsx';
 import { fieldsOf, storedKey } from '../config/schema.ts';
+import { TextRulesContext } from '../config/text-rules.ts';
 import { asText, withKey, type ConfigDocument } from '../config/values.ts';
 import { defineMessages } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -60,12 +62,25 @@ function DependentFields({ editor, choice, applies }: DependentFieldsProps): VNo
 }
 
 export function QueueForm(props: DocumentFormProps): VNode {
-  const editor = usePageEditor(props);
+  const [{ session }, editor] = [useApp(), usePageEditor(props)];
+  const channel = asText(editor.draft.channel) || 'voice';
+  function applies(key: string, chosen: string): boolean {
+    const isText = TEXT_CHANNELS.includes(chosen);
+    return isText && ['join', 'overflow'].includes(key) ? hasTextRouting(session) : appliesToQueue(key, isText);
+  }
   return (
     <DocumentFrame editor={editor} basePath={props.basePath}>
-      <DependentFields editor={editor} choice="channel" applies={(key, channel) => appliesToQueue(key, TEXT_CHANNELS.includes(channel))} />
+      <QueueChannelsContext.Provider value={[channel]}>
+        <TextRulesContext.Provider value={TEXT_CHANNELS.includes(channel)}>
+          <DependentFields editor={editor} choice="channel" applies={applies} />
+        </TextRulesContext.Provider>
+      </QueueChannelsContext.Provider>
     </DocumentFrame>
   );
+}
+
+function appliesToInbox(key: string, type: string): boolean {
+  return key === 'outbound_queues' ? type !== 'voicemail' : (INBOX_FIELD_TYPES[key] ?? type) === type;
 }
 
 export function InboxForm(props: DocumentFormProps): VNode {
@@ -75,7 +90,7 @@ export function InboxForm(props: DocumentFormProps): VNode {
   return (
     <DocumentFrame editor={editor} basePath={props.basePath}>
       <QueueChannelsContext.Provider value={TEXT_CHANNELS.includes(type) ? [type] : TEXT_CHANNELS}>
-        <DependentFields editor={editor} choice="type" applies={(key, chosen) => (INBOX_FIELD_TYPES[key] ?? chosen) === chosen} />
+        <DependentFields editor={editor} choice="type" applies={appliesToInbox} />
       </QueueChannelsContext.Provider>
       {name && type === 'chat' && <Connection label={t.scriptTag} help={t.scriptTagHelp} value={`<script src="${location.origin}/chat/widget.js" data-inbox="${name}"${tenant} async></script>`} />}
       {name && type === 'api' && <Connection label={t.messageUrl} help={t.messageUrlHelp} value={`${location.origin}/api/v1/inboxes/${name}/messages`} />}

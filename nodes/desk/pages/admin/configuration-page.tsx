@@ -18,6 +18,7 @@ import { RoleForm } from './role-form.tsx';
 import { GroupForm } from './scim-documents.tsx';
 import { ScimPage } from './scim-page.tsx';
 import { SmsProviderForm } from './sms-provider-form.tsx';
+import { SwitchesPage } from './switches-page.tsx';
 import { TableForm } from './table-form.tsx';
 import { TenantsPage } from './tenant-form.tsx';
 import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
@@ -34,7 +35,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   [groupTitles.routing, [
     { id: 'numbers', kind: 'Number' }, { id: 'queues', kind: 'Queue', Form: QueueForm }, { id: 'schedules', kind: 'Schedule' }, { id: 'calendars', kind: 'Calendar' },
     { id: 'prompts', kind: 'Prompt', Form: PromptForm }, { id: 'callers', kind: 'Caller' }, { id: 'regions', kind: 'Region' }, { id: 'destinations', kind: 'Destination' },
-    { id: 'tables', kind: 'Table', Form: TableForm },
+    { id: 'tables', kind: 'Table', Form: TableForm }, { id: 'switches', View: SwitchesPage },
   ]],
   [groupTitles.agents, [
     { id: 'teams', kind: 'Team' }, { id: 'routing-profiles', kind: 'RoutingProfile' }, { id: 'groups', kind: 'Group', Form: GroupForm }, { id: 'skills', kind: 'Skill' },

@@ -28,10 +28,10 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
     primary: ['channel', 'strategy', 'ring_seconds', 'wrap_up_seconds', 'service_level_seconds', 'schedule', 'closed', 'skills'],
     groups: {
       conversations: ['customer_idle_seconds', 'auto_close_seconds', 'preferred_agent_seconds', 'agent_idle_seconds', 'disable_picking'],
-      waiting: ['music', 'answer', 'while_waiting', 'announcements', 'callback', 'keys'],
+      waiting: ['music', 'answer', 'while_waiting', 'announcements', 'callback', 'caller_id', 'keys'],
       overflow: ['waiting_max', 'wait_seconds_max', 'closing', 'join', 'overflow', 'leave'],
       desk: ['whisper', 'script', 'script_fields', 'screen_pop', 'dispositions', 'require_disposition', 'wrap_up_max_seconds', 'short_talk_seconds', 'after_talk', 'customer_history'],
-      voicemailAndRecording: ['greeting', 'mail_to', 'recording', 'recording_retention_days', 'recording_minimum_retention_days'],
+      voicemailAndRecording: ['greeting', 'mail_to', 'voicemail_inbox', 'recording', 'recording_retention_days', 'recording_minimum_retention_days'],
       missedCalls: ['short_abandon_seconds', 'rona', 'rona_delay_seconds', 'rona_max', 'busy_delay_seconds', 'unreachable_delay_seconds'],
       planning: ['service_level_goal_percent', 'shrinkage_percent', 'occupancy_max_percent', 'patience_seconds'],
       distribution: ['staffing_teams', 'sticky', 'tiers', 'idle_since', 'window', 'order', 'ring_max', 'ring_one_tier', 'progressive', 'steps', 'chooser', 'ageing_permille', 'reorder'],

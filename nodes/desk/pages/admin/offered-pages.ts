@@ -1,6 +1,6 @@
 // Decides which configuration pages a user's role, tenant and cluster have.
-import { can, hasWholeRole } from '../api/client.ts';
-import { hasBusinessUnits, hasExpressions, hasTelephonySettings } from '../api/cluster-version.ts';
+import { can, hasScope, hasWholeRole } from '../api/client.ts';
+import { hasBusinessUnits, hasExpressions, hasSwitches, hasTelephonySettings } from '../api/cluster-version.ts';
 import type { Session } from '../api/types.ts';
 import { canOpenKind } from '../config/permissions.ts';
 import { kindOfPath } from '../config/schema.ts';
@@ -12,13 +12,14 @@ export function isPageOffered(id: string, session: Session): boolean {
   switch (id) {
     case 'retention': return can(session, 'Admin/GetDocuments') && can(session, 'Retention/GetRecordingRetention');
     case 'tokens': return can(session, 'Tokens/ListTokens');
-    case 'yaml': return can(session, 'Admin/Apply');
+    case 'yaml': return can(session, 'Admin/Apply') && ['config', 'users', 'webhooks'].some((scope) => hasScope(session, scope));
     case 'versions': return can(session, 'Admin/ListVersions');
     case 'webhooks': return can(session, 'Webhooks/ListWebhooks');
     case 'login': case 'scim': return isReadable && hasWholeRole(session);
     case 'trunks': case 'tenants': return isReadable && !session.tenant;
     case 'sites': case 'destinations': return isReadable && hasTelephonySettings(session);
     case 'tables': return isReadable && hasExpressions(session);
+    case 'switches': return isReadable && hasSwitches(session);
     case 'units': case 'roles': case 'routing-profiles': return isReadable && hasBusinessUnits(session);
     default: return isReadable;
   }

@@ -11,6 +11,7 @@ import { showForm, type PromptField } from '../ui/dialog.tsx';
 import { TextField } from '../ui/field.tsx';
 import { DocumentFrame, IdentityFields, usePageEditor, type DocumentFormProps } from './document-form.tsx';
 import { KindFields } from './editor-layout.tsx';
+import { TableImport } from './table-import.tsx';
 import { columnTypes, t } from './table-messages.ts';
 
 const CELL_CHARS_MAX = 256;
@@ -28,6 +29,7 @@ export function TableForm(props: DocumentFormProps): VNode {
   return (
     <DocumentFrame editor={editor} basePath={props.basePath}>
       <KindFields editor={editor} omit={['columns', 'rows']}><IdentityFields editor={editor} /></KindFields>
+      <div class="card stack"><TableImport editor={editor} /></div>
       <ErrorsContext.Provider value={editor.errors}>
         <div class="card"><Columns table={editor.draft} onChange={editor.setDraft} /></div>
         <div class="card"><Rows table={editor.draft} onChange={editor.setDraft} /></div>

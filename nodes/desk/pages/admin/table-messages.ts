@@ -27,6 +27,18 @@ export const t = defineMessages({
     (name: string) => `${name} уже существует.`,
     (name: string) => `${name} ya existe.`,
   ],
+  importHelp: [
+    'A spreadsheet replaces all columns and rows. Its first row names the columns, and its first column has the keys.',
+    'Eine Tabellendatei ersetzt alle Spalten und Zeilen. Ihre erste Zeile benennt die Spalten, ihre erste Spalte enthält die Schlüssel.',
+    'Файл заменяет все столбцы и строки. В первой строке — названия столбцов, в первом столбце — ключи.',
+    'Una hoja de cálculo reemplaza todas las columnas y filas. Su primera fila nombra las columnas y su primera columna contiene las claves.',
+  ],
+  imported: [
+    (count: string) => `Rows read: ${count}. Check them, and then save the table.`,
+    (count: string) => `Gelesene Zeilen: ${count}. Prüfen Sie sie und speichern Sie dann die Tabelle.`,
+    (count: string) => `Прочитано строк: ${count}. Проверьте их и сохраните таблицу.`,
+    (count: string) => `Filas leídas: ${count}. Revíselas y guarde la tabla.`,
+  ],
   keyHelp: [
     'A flow finds a row by its key, which must match exactly. Write callers’ numbers as +4930555123.',
     'Ein Ablauf findet eine Zeile über ihren Schlüssel, der genau passen muss. Schreiben Sie Anrufernummern als +4930555123.',

@@ -19,6 +19,7 @@ export const pageTitles = defineMessages({
   prompts: ['Prompts', 'Ansagen', 'Аудиоролики', 'Locuciones'],
   callers: ['Caller lists', 'Anruferlisten', 'Списки абонентов', 'Listas de llamantes'],
   regions: ['Regions', 'Regionen', 'Регионы', 'Regiones'],
+  switches: ['Emergency switches', 'Notfallschalter', 'Аварийные переключатели', 'Interruptores de emergencia'],
   tables: ['Tables', 'Tabellen', 'Таблицы', 'Tablas'],
   destinations: ['External destinations', 'Externe Ziele', 'Внешние адресаты', 'Destinos externos'],
   sites: ['Sites', 'Standorte', 'Площадки', 'Sedes'],
@@ -114,6 +115,12 @@ export const pageSummaries = defineMessages({
     'Vorwahlen für Routing und Berichte',
     'Коды городов для маршрутов и отчётов',
     'Códigos de área, para el enrutamiento y los informes',
+  ],
+  switches: [
+    'Change the routing with one click, as in an outage',
+    'Das Routing mit einem Klick ändern, etwa bei einer Störung',
+    'Смена маршрутизации одним нажатием, например при сбое',
+    'Cambian el enrutamiento con un clic, por ejemplo en una avería',
   ],
   tables: [
     'Data that flows and routing rules look up',
@@ -215,6 +222,7 @@ export const addLabels = defineMessages({
   prompts: ['Add prompt', 'Ansage hinzufügen', 'Добавить аудиоролик', 'Agregar locución'],
   callers: ['Add caller list', 'Anruferliste hinzufügen', 'Добавить список', 'Agregar lista de llamantes'],
   regions: ['Add region', 'Region hinzufügen', 'Добавить регион', 'Agregar región'],
+  switches: ['Add switch', 'Schalter hinzufügen', 'Добавить переключатель', 'Agregar interruptor'],
   tables: ['Add table', 'Tabelle hinzufügen', 'Добавить таблицу', 'Agregar tabla'],
   destinations: ['Add destination', 'Ziel hinzufügen', 'Добавить адресата', 'Agregar destino'],
   sites: ['Add site', 'Standort hinzufügen', 'Добавить площадку', 'Agregar sede'],

@@ -1,6 +1,8 @@
 // The choice of an API token's scopes, and their names in the list of tokens. docs/api-tokens.md describes the scopes.
 import type { VNode } from 'preact';
+import { hasExpressions } from '../api/cluster-version.ts';
 import { defineMessages, labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
 import { SelectField } from '../ui/field.tsx';
 import { t } from './messages.ts';
 
@@ -18,6 +20,7 @@ const areas = defineMessages({
   quality: ['Evaluations', 'Bewertungen', 'Оценки качества', 'Evaluaciones'],
   planning: ['Forecasts and shifts', 'Prognosen und Schichten', 'Прогнозы и смены', 'Pronósticos y turnos'],
   config: ['Configuration', 'Konfiguration', 'Настройки', 'Configuración'],
+  tables: ['Tables and switches', 'Tabellen und Schalter', 'Таблицы и переключатели', 'Tablas e interruptores'],
   users: ['Users and teams', 'Benutzer und Teams', 'Пользователи и команды', 'Usuarios y equipos'],
   webhooks: ['Webhooks', 'Webhooks', 'Вебхуки', 'Webhooks'],
   scim: ['SCIM provisioning', 'SCIM-Bereitstellung', 'Синхронизация по SCIM', 'Aprovisionamiento SCIM'],
@@ -43,9 +46,10 @@ function optionsOf(area: string): [string, string][] {
 
 /** One choice for each area of the API. */
 export function ScopeFields({ scopes, onChange }: { scopes: string[], onChange: (scopes: string[]) => void }): VNode {
+  const hasTables = hasExpressions(useApp().session);
   return (
     <div class="admin-scopes">
-      {Object.entries(areas).map(([area, label]) => {
+      {Object.entries(areas).filter(([area]) => hasTables || area !== 'tables').map(([area, label]) => {
         const current = scopes.find((scope) => scope.replace(READ_SUFFIX, '') === area) ?? '';
         const choose = (scope: string): void => onChange([...scopes.filter((other) => other !== current), scope].filter(Boolean));
         return <SelectField key={area} label={label} value={current} options={optionsOf(area)} onChange={choose} />;

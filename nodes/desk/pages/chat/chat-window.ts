@@ -109,7 +109,8 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
     confirmation.hidden = !isConfirmingEnd || hasEnded;
     composer.render(hasEnded || isConfirmingEnd, !!formText || chat.prefersEmail);
     setText(byEmail, chat.prefersEmail ? texts.cancel : texts.leaveEmail);
-    byEmail.hidden = !settings.offers_email || chat.status?.state !== 'queued' || hasEnded || messages.some(({ kind }) => kind === 'agent');
+    // A flow's messages name no agent.
+    byEmail.hidden = !settings.offers_email || chat.status?.state !== 'queued' || hasEnded || messages.some(({ agent }) => agent);
     ending.hidden = !hasEnded;
     survey.hidden = !settings.survey || isRated || !messages.some(({ kind }) => kind === 'agent');
     thanks.hidden = !isRated;
@@ -132,7 +133,8 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
       announcement.replaceChildren();
       parent.append(announcement);
     }
-    const spoken = news.map(({ agent, text, attachments }) => [`${agent || texts.agent}:`, text, ...attachments.map(({ name }) => name)].join(' '));
+    // `join` separates the buttons with commas, and skips them if a desk server of the previous release sends none.
+    const spoken = news.map(({ agent, text, attachments, buttons }) => [`${agent || texts.agent}:`, text, ...attachments.map(({ name }) => name), buttons].join(' '));
     if (spoken.length) announcement.replaceChildren(spoken.join(' '));
     if (tab.isOpen && hadFocus?.closest('[hidden]')) firstControl().focus();
   }
@@ -150,6 +152,7 @@ function statusText({ problem, status, hasLeftEmail, prefersEmail }: VisitorChat
   if (problem) return texts[problem];
   if (hasEnded) return texts.ended;
   if (!status) return hasLeftEmail ? texts.leftEmail : '';
+  if (status.state === 'menu') return '';
   if (prefersEmail) return texts.byEmail;
   if (status.agent_busy) return fill(texts.agentBusy, status.agent || texts.agent);
   if (status.state === 'active') return status.agent ? fill(texts.active, status.agent) : texts.connected;

@@ -33,6 +33,10 @@ export class MessageLog {
     add(introduction, () => row('agent', withLinks(introduction)));
     for (const message of chat.messages) if (['agent', 'visitor'].includes(message.kind)) add(message, () => this.storedRow(message));
     for (const item of chat.tab.outbox) if (!item.ends_chat && !item.rating) add(item.id + item.state, () => this.outgoingRow(item));
+    // An answer that is on its way hides the options, so that one click cannot answer two menus.
+    const last = chat.messages.at(-1);
+    const isAsking = chat.status?.state === 'menu' && chat.tab.outbox.every(({ state }) => state === 'failed');
+    if (isAsking && last?.buttons.length) add(last.buttons, () => this.menuRow(last));
 
     for (const [key, old] of this.rows) if (!rows.has(key)) old.remove();
     [...rows.values()].forEach((wanted, index) => {
@@ -63,6 +67,14 @@ export class MessageLog {
   private outgoingRow({ state, text, fileName }: Outgoing): HTMLElement {
     const caption = { sending: this.texts.sending, sent: this.texts.you, failed: this.texts.failed }[state];
     return row(`visitor ${state}`, [fileName ?? text ?? ''], caption);
+  }
+
+  private menuRow({ text: question, buttons }: ChatMessage): HTMLElement {
+    return element('div', { class: 'menu', role: 'group', 'aria-label': question }, ...buttons.map((text) => button({ class: 'secondary', dir: 'auto' }, () => {
+      // The button disappears. The field for messages would open a phone's keyboard.
+      this.root.focus();
+      this.chat.send({ text });
+    }, text)));
   }
 
   /** Saves a file. It is never displayed, because it would run with the website's origin. */

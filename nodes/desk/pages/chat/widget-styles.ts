@@ -38,6 +38,7 @@ h2 { flex: 1; font-size: 17px; overflow-wrap: anywhere }
 .bubble { max-width: 88%; padding: 8px 12px; overflow: hidden; border: 1px solid transparent; border-radius: 12px; background: #eef0f3; white-space: pre-wrap; overflow-wrap: anywhere }
 .bubble a { color: inherit }
 .bubble button { display: flex; min-height: 32px; padding: 0; text-align: start; text-decoration: underline }
+.menu { display: flex; flex-wrap: wrap; gap: 6px; overflow-wrap: anywhere }
 small, .typing { color: #4b5563; font-size: 13px }
 .failed small { color: #b91c1c; font-weight: 700 }
 .typing { min-height: 22px; padding: 0 16px }

@@ -1,7 +1,9 @@
 // Edits holidays and other dates with special opening hours.
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
+import { hasWeekdayDates } from '../api/cluster-version.ts';
 import { locale } from '../i18n.ts';
+import { AppContext } from '../shell/app-context.ts';
 import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { Button } from '../ui/button.tsx';
 import { Options, TextField } from '../ui/field.tsx';
@@ -12,6 +14,7 @@ import { valueLabel } from './labels.ts';
 import { t } from './messages.ts';
 import { dateKey } from './opening-hours.ts';
 import { asList, asText, childPath } from './values.ts';
+import { askWeekdayDate, describeWeekdayDate, t as weekdayTexts } from './weekday-dates.ts';
 
 const MOVABLE_HOLIDAYS = [
   'shrove-monday', 'ash-wednesday', 'maundy-thursday', 'good-friday', 'easter', 'easter-monday', 'ascension', 'whit-sunday', 'whit-monday', 'corpus-christi', 'orthodox-easter',
@@ -19,7 +22,7 @@ const MOVABLE_HOLIDAYS = [
 
 function describeDate(key: string): string {
   const match = /^(?:(\d{4})-)?(\d\d-\d\d)(?:\.\.(\d\d-\d\d))?$/.exec(key);
-  if (!match) return valueLabel('dates', key);
+  if (!match) return describeWeekdayDate(key) ?? valueLabel('dates', key);
   const [, year, first = '', last] = match;
   const format = (day: string, showsYear: boolean): string => (
     new Date(`${year ?? 2000}-${day}T12:00`).toLocaleDateString(locale, { day: 'numeric', month: 'long', year: showsYear ? 'numeric' : undefined })
@@ -32,6 +35,11 @@ function NewDate({ keys, onAdd }: { keys: string[], onAdd: (key: string) => void
   useUnsavedChanges(first !== '');
   const key = dateKey(first, last, repeats);
   const unusedHolidays = MOVABLE_HOLIDAYS.filter((name) => !keys.includes(name));
+  const session = useContext(AppContext)?.session;
+  async function addWeekday(): Promise<void> {
+    const chosen = await askWeekdayDate();
+    if (chosen && !keys.includes(chosen)) onAdd(chosen);
+  }
   return (
     <div class="filters">
       <TextField label={t.date} error={keys.includes(key) ? t.duplicate : undefined} type="date" value={first} onChange={(input) => setInput({ first: input, last, repeats })} />
@@ -47,6 +55,7 @@ function NewDate({ keys, onAdd }: { keys: string[], onAdd: (key: string) => void
       }}>
         <Options options={[['', `${t.addMovableHoliday}…`], ...unusedHolidays.map((name) => [name, describeDate(name)] as const)]} />
       </select>
+      {session && hasWeekdayDates(session) && <Button icon="plus" onClick={addWeekday}>{weekdayTexts.add}</Button>}
     </div>
   );
 }

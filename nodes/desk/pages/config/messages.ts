@@ -146,6 +146,12 @@ export const t = defineMessages({
     'Введите часовой пояс, например Europe/Moscow.',
     'Escriba una zona horaria, como America/Bogota.',
   ],
+  invalidLanguage: [
+    'Enter a language tag, such as de or fr-CA.',
+    'Geben Sie ein Sprach-Tag wie de oder fr-CA ein.',
+    'Введите тег языка, например ru или fr-CA.',
+    'Escriba una etiqueta de idioma, como es o fr-CA.',
+  ],
   invalidCode: ['Enter a two-letter code.', 'Geben Sie einen Code aus zwei Buchstaben ein.', 'Введите код из двух латинских букв.', 'Escriba un código de dos letras.'],
   invalidPercentage: ['Enter a percentage from 1 to 99.', 'Geben Sie einen Prozentsatz von 1 bis 99 ein.', 'Введите процент от 1 до 99.', 'Escriba un porcentaje de 1 a 99.'],
   invalidHours: [

@@ -6,14 +6,15 @@ import type { FieldSchema, ValueType } from './schema.ts';
 /** The fields that need cluster version 16, by section. */
 const VERSION_16_KEYS: Record<string, string[]> = {
   agent: ['site', 'auto_answer', 'keep_connected_seconds', 'role_units', 'custom_role', 'routing_profile'],
-  conditions: ['expr'],
+  conditions: ['expr', 'switch', 'holiday'],
   group: ['role_units', 'custom_role'],
-  queue: ['whisper', 'customer_history'],
+  'inbox-route': ['flow'],
+  queue: ['whisper', 'customer_history', 'caller_id', 'voicemail_inbox'],
   centre: ['site', 'calls_out_deny', 'external_call_minutes_max', 'external_parties_max'],
   report: ['columns', 'group_by', 'interval', 'compare_with', 'list', 'for_queue', 'for_agent', 'for_team'],
   trunk: ['profile', 'from_user', 'preferred_identity', 'user_phone', 'account_header', 'agent_domain', 'accept_headers', 'send_headers', 'transfer', 'accept_refer'],
 };
-const VERSION_16_VALUES: Record<string, string> = { 'trunk.numbers': 'international-digits', 'report.every': 'month' };
+const VERSION_16_VALUES: Record<string, string> = { 'trunk.numbers': 'international-digits', 'report.every': 'month', 'inbox.type': 'voicemail' };
 
 /** Leaves out the alternative in which an expression gives a value. */
 function withoutExpression(type: ValueType): ValueType {

@@ -5,8 +5,10 @@ import { canReadDocuments } from '../shell/sections.ts';
 import { canJoinUnit } from './schema.ts';
 import { asList, asText, type ConfigDocument } from './values.ts';
 
-/** The scope of each kind that the scope `config` does not change. */
-const KIND_SCOPES: Record<string, string> = { Agent: 'users', Team: 'users', Group: 'users', Role: 'users', RoutingProfile: 'users', Webhook: 'webhooks' };
+/** The kinds that have a scope of their own. Of these, the scope `config` changes only tables and switches. */
+const KIND_SCOPES: Record<string, string> = {
+  Agent: 'users', Team: 'users', Group: 'users', Role: 'users', RoutingProfile: 'users', Webhook: 'webhooks', Table: 'tables', Switch: 'tables',
+};
 
 /** Returns whether a kind's pages are for the user. A role for business units gets only the kinds that a unit can own. */
 export function canOpenKind(session: Session, kind: string): boolean {
@@ -17,7 +19,9 @@ export function canOpenKind(session: Session, kind: string): boolean {
 /** Returns whether the user may add and change documents of a kind, or change the `stored` one. */
 export function canChange(session: Session, kind: string, stored?: ConfigDocument): boolean {
   if (kind === 'Role') return session.role === 'admin' && hasWholeRole(session);
-  if (!can(session, 'Admin/Apply') || !hasScope(session, KIND_SCOPES[kind] ?? 'config') || !canOpenKind(session, kind)) return false;
+  const scope = KIND_SCOPES[kind] ?? 'config';
+  const isGranted = hasScope(session, scope) || (scope === 'tables' && hasScope(session, 'config'));
+  if (!can(session, 'Admin/Apply') || !isGranted || !canOpenKind(session, kind)) return false;
 
   const units = roleUnits(session);
   if (!stored || !units.length || kind === 'Forwarding') return true;

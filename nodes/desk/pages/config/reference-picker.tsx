@@ -18,6 +18,7 @@ import { t } from './messages.ts';
 import { BUILT_IN_PROMPTS } from './schema.ts';
 import { asText } from './values.ts';
 
+export const ALL_CHANNELS = ['voice', 'chat', 'sms', 'email'];
 const SELECT_OPTIONS_MAX = 200;
 
 const collator = new Intl.Collator(locale, { numeric: true });

@@ -7,7 +7,7 @@ import { DatesEditor } from './dates-editor.tsx';
 import { ErrorsContext, type EditorProps } from './editor-parts.tsx';
 import { WeeklyHoursEditor } from './hours-editor.tsx';
 import { offeredFields } from './offered-fields.ts';
-import { OwnQueuesContext, QueueChannelsContext } from './reference-picker.tsx';
+import { ALL_CHANNELS, OwnQueuesContext, QueueChannelsContext } from './reference-picker.tsx';
 import { RouteEditor } from './route-editor.tsx';
 import { BooleanEditor, EnumEditor, RecordingPolicyEditor, ReferenceEditor, TextEditor } from './scalar-editors.tsx';
 import { fieldsOf, findField } from './schema.ts';
@@ -17,7 +17,6 @@ import { isMapping, type ConfigMapping } from './values.ts';
 
 export { ReferencePicker } from './reference-picker.tsx';
 
-const ALL_CHANNELS = ['voice', 'chat', 'sms', 'email'];
 /** The channels of the queues that a kind can name, if those are not only voice queues. */
 const QUEUE_CHANNELS: Record<string, string[]> = {
   Agent: ALL_CHANNELS, Team: ALL_CHANNELS, RoutingProfile: ALL_CHANNELS, Webhook: ALL_CHANNELS, Report: ALL_CHANNELS, SamplingRule: ALL_CHANNELS, SavedReply: ALL_CHANNELS.slice(1),

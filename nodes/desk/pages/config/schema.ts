@@ -119,7 +119,8 @@ export function hasShape(type: ValueType, value: ConfigValue): boolean {
     case 'enum': return typeof value !== 'object' && type.values.includes(String(value));
     case 'integer': case 'decimal': case 'duration': case 'text': case 'reference': return typeof value === 'string' || typeof value === 'number';
     case 'list': return Array.isArray(value) || hasShape(type.item, value);
-    case 'mapping': case 'section': return isMapping(value);
+    case 'mapping': return isMapping(value) && (type.key.type !== 'enum' || Object.keys(value).every((key) => hasShape(type.key, key)));
+    case 'section': return isMapping(value);
     case 'alternatives': return type.options.some((option) => hasShape(option, value));
     case 'choice': return chosenOption(type, value) !== undefined;
   }

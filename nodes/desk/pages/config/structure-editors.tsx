@@ -13,6 +13,7 @@ import { t } from './messages.ts';
 import { offeredFields } from './offered-fields.ts';
 import { unsetLabel } from './scalar-editors.tsx';
 import { choiceOptions, chosenOption, fieldsOf, hasShape, initialValue, storedKey, valueTypeOf, type FieldSchema, type ValueType } from './schema.ts';
+import { CALL_CONDITIONS, TEXT_ACTIONS, TextRulesContext } from './text-rules.ts';
 import { asMapping, asText, childPath, isMapping, withKey, type ConfigMapping, type ConfigValue } from './values.ts';
 
 /** The keys that forms never show. Saving keeps them. */
@@ -63,7 +64,8 @@ function ConditionsEditor({ label, help, path, value, onChange, isOptional, Edit
     const conditions = withKey(mapping, key, changed);
     onChange(isOptional && !Object.keys(conditions).length ? undefined : conditions);
   };
-  const unused = offeredFields(fieldsOf('conditions'), useContext(AppContext)?.session).filter((field) => !isUsed(field));
+  const excluded = useContext(TextRulesContext) ? CALL_CONDITIONS : [];
+  const unused = offeredFields(fieldsOf('conditions'), useContext(AppContext)?.session).filter((field) => !isUsed(field) && !excluded.includes(field.key));
   return (
     <GroupFrame label={label} help={help} path={path}>
       {fieldsOf('conditions').filter(isUsed).map((field) => (
@@ -88,8 +90,9 @@ function ConditionsEditor({ label, help, path, value, onChange, isOptional, Edit
 
 export function SectionEditor(props: EditorProps<TypeOf<'section'>>): VNode {
   const { type, label, help, path, value, onChange, isOptional, Editor } = props;
+  const session = useContext(AppContext)?.session;
   if (type.id === 'conditions') return <ConditionsEditor {...props} />;
-  const fields = <FieldList fields={fieldsOf(type.id)} value={asMapping(value)} onChange={onChange} path={path} Editor={Editor} />;
+  const fields = <FieldList fields={offeredFields(fieldsOf(type.id), session)} value={asMapping(value)} onChange={onChange} path={path} Editor={Editor} />;
   if (!label) return <>{fields}<ErrorText path={path} /></>;
   const isUnset = isOptional && value === undefined;
   return (
@@ -151,7 +154,8 @@ export function AlternativesEditor(props: EditorProps<TypeOf<'alternatives'>>): 
 /** Edits an action or a destination: one key out of several, with that key's argument. */
 export function ChoiceEditor(props: EditorProps<TypeOf<'choice'>>): VNode {
   const { type, label, help, path, value, onChange, isOptional, Editor } = props;
-  const [options, option] = [choiceOptions(type), chosenOption(type, value)];
+  const [option, isText] = [chosenOption(type, value), useContext(TextRulesContext)];
+  const options = choiceOptions(type).filter((other) => !isText || other === option || TEXT_ACTIONS.includes(other.key));
   const mapping = isMapping(value) ? value : option ? { [asText(value)]: null } : {};
   const key = option && storedKey(mapping, option.key);
   // A key without an argument is written as a single word, unless the mapping has other keys.

@@ -1,8 +1,9 @@
 // Checks a document against the schema, so that errors appear in the user's language. It must accept whatever the server accepts, so it
 // leaves the finer points of each format, unknown keys and references to the server.
+import { normaliseLanguage } from '../prompts/language-tags.ts';
 import { titleKeyOf } from './derived-identifiers.ts';
 import { t } from './messages.ts';
-import { chosenOption, fieldsOf, hasShape, storedKey, type ValueType } from './schema.ts';
+import { chosenOption, fieldsOf, findField, hasShape, storedKey, type FieldSchema, type ValueType } from './schema.ts';
 import { asList, asMapping, asText, childPath, isMapping, type ConfigDocument, type ConfigMapping, type ConfigValue } from './values.ts';
 
 /** Error messages by field path, such as `queues[0].name`. The empty path is the document as a whole. */
@@ -25,7 +26,7 @@ const FORMATS: Record<string, [isValid: (text: string) => boolean, message: stri
   domain: [(text) => !/[\s/@]/.test(text), t.invalidHost],
   'time-zone': [(text) => /^[\w+-]+(\/[\w+-]+)*$/.test(text), t.invalidZone],
   country: [(text) => /^[a-z]{2}$/i.test(text), t.invalidCode],
-  language: [(text) => /^[a-z]{2}$/i.test(text), t.invalidCode],
+  language: [(text) => normaliseLanguage(text) !== undefined, t.invalidLanguage],
   'recording-policy': [(text) => /^(always|mandatory|never|on-demand|(100|\d\d?) ?%)$/.test(text), t.invalidPercentage],
   'weekly-hours': [(text) => /^\s*[a-z]/i.test(text) && isTimeRange(text), t.invalidHours],
   'daily-hours': [isTimeRange, t.invalidHours],
@@ -104,6 +105,11 @@ function checkValue(type: ValueType, value: ConfigValue, path: string, errors: E
   }
 }
 
+/** The settings of a step such as `ask` stand beside its key, so a mapping under that key is not their section. */
+function typeOfValue({ key, value: type }: FieldSchema, value: ConfigValue): ValueType {
+  return (type.type === 'section' && isMapping(value) && findField(type.id, key)?.value) || type;
+}
+
 function checkFields(section: string, mapping: ConfigMapping, path: string, errors: Errors): void {
   for (const field of fieldsOf(section)) {
     const key = storedKey(mapping, field.key);
@@ -114,7 +120,7 @@ function checkFields(section: string, mapping: ConfigMapping, path: string, erro
     // An identifier is missing because the display name from which it is derived is missing.
     const requiredKey = (key === 'name' && mapping.kind !== 'Number' && titleKeyOf(section)) || key;
     if (isEmpty && (field.required ?? isUnfinished)) errors.set(childPath(path, requiredKey), t.required);
-    else if (!isEmpty) checkValue(field.value, value, fieldPath, errors);
+    else if (!isEmpty) checkValue(typeOfValue(field, value), value, fieldPath, errors);
   }
 }
 

@@ -1,5 +1,7 @@
 // The files of a message. A customer chooses their content, so they are saved and never opened; only plain images are shown.
+// A voicemail, which the cluster has recorded itself, is played.
 import type { VNode } from 'preact';
+import { WavPlayer } from '../agent/voicemail-player.tsx';
 import { rpc } from '../api/client.ts';
 import type { ConversationAttachment, ConversationMessage } from '../api/types.ts';
 import { locale } from '../i18n.ts';
@@ -8,6 +10,7 @@ import { withErrorToast } from '../ui/errors.tsx';
 import { downloadBlob } from '../ui/export.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { t } from './messages.ts';
+import { isVoicemail } from './voicemail.tsx';
 
 const IMAGE_TYPES = ['image/png', 'image/jpeg', 'image/gif', 'image/webp'];
 /** A larger image is loaded only when the user asks for it. */
@@ -58,6 +61,7 @@ function Attachment({ source, file }: { source: FileProps, file: ConversationAtt
   });
   return (
     <li>
+      {isVoicemail(source.message) && <WavPlayer name={file.name} load={async () => [await load(source, file)]} />}
       {hasPreview && <img src={preview} alt="" />}
       <Button icon="download" title={`${t.download}: ${file.name}`} onClick={save}><bdi>{file.name}</bdi> <small class="muted">{formatFileSize(file.size)}</small></Button>
     </li>

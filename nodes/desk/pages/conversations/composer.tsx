@@ -29,7 +29,7 @@ interface ComposerProps {
   conversation: string;
   channel: Channel;
   queue: string;
-  /** False for a supervisor who reads along, and can only add notes. */
+  /** False if only notes can be added: for a supervisor who reads along, and for a voicemail. */
   canReply: boolean;
   /** For a reply from a mailbox, its recipients until the user changes them. */
   replyToAll?: Recipients;

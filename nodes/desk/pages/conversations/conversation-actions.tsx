@@ -15,6 +15,7 @@ import { t } from './messages.ts';
 import { newMessageId } from './outbox.ts';
 import { parseAddresses } from './recipients.ts';
 import { TransferDialog } from './transfer-dialog.tsx';
+import { CallBackButton } from './voicemail.tsx';
 import { actOn, useWorkspace } from './workspace.ts';
 
 const DAY_MS = 86_400_000;
@@ -25,10 +26,12 @@ interface ActionsProps {
   isOwn: boolean;
   /** True if the conversation's e-mails come from a mailbox, and not from an API inbox. */
   hasMailbox: boolean;
+  /** True if the customer has left a voicemail, and can be answered only by phone. */
+  hasVoicemail: boolean;
   lastMessage: number;
 }
 
-export function Actions({ conversation, live, isOwn, hasMailbox, lastMessage }: ActionsProps): VNode {
+export function Actions({ conversation, live, isOwn, hasMailbox, hasVoicemail, lastMessage }: ActionsProps): VNode {
   const [{ session, live: liveState }, workspace, id] = [useApp(), useWorkspace(), String(live.id)];
   const [isTransferring, setTransferring] = useState(false);
   const { drafts, feed } = workspace;
@@ -83,9 +86,10 @@ export function Actions({ conversation, live, isOwn, hasMailbox, lastMessage }: 
   const canWait = isOwn && !live.customer_left;
   return (
     <div class="buttons">
+      {isOwn && hasVoicemail && conversation.customer?.phone && <CallBackButton number={conversation.customer.phone} />}
       {!isOwn && can(session, 'Admin/MonitorCall') && <Button icon="headset" onClick={() => withErrorToast(takeOver)}>{t.takeOver}</Button>}
       <Button icon="forward" onClick={async () => setTransferring(await confirmDiscard(t.transfer))}>{t.transfer}</Button>
-      {canWait && live.state === 'CONVERSATION_STATE_ACTIVE' && <Button icon="clock" onClick={wait}>{t.waitForCustomer}</Button>}
+      {canWait && !hasVoicemail && live.state === 'CONVERSATION_STATE_ACTIVE' && <Button icon="clock" onClick={wait}>{t.waitForCustomer}</Button>}
       {canWait && live.channel !== 'CHANNEL_CHAT' && <Button icon="alarm" onClick={followUp}>{t.followUp}</Button>}
       <Button icon="check" onClick={close}>{t.close}</Button>
       <MenuButton icon="more" label={t.moreActions} items={() => [

@@ -12,12 +12,14 @@ import { Timer } from '../ui/timer.tsx';
 import { channelLabels } from './channels.tsx';
 import { Composer } from './composer.tsx';
 import { Actions, MessageMenu, TakeButton } from './conversation-actions.tsx';
+import { describeState } from './conversation-state.ts';
 import { customerName } from './customer-name.ts';
 import { DispositionForm } from './disposition-form.tsx';
 import type { OutgoingMessage } from './drafts.ts';
-import { conversationStates, deliveryStates, t } from './messages.ts';
+import { deliveryStates, t } from './messages.ts';
 import { defaultRecipients } from './recipients.ts';
 import { MessageText, NoteBadge, Transcript } from './transcript.tsx';
+import { isVoicemail } from './voicemail.tsx';
 import { actOn, useConversations, useOutboundInboxes, useWorkspace } from './workspace.ts';
 
 const STATES_WITH_AGENT = ['CONVERSATION_STATE_ACTIVE', 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER', 'CONVERSATION_STATE_WRAP_UP'];
@@ -44,6 +46,7 @@ export function ConversationPanel({ id }: { id: string }): VNode {
   // Only a mailbox gives an e-mail a sender or recipients. A ticket from an API inbox has just a subject.
   const hasMailbox = messages.some(({ email }) => email?.from || email?.to.length);
   const replyToAll = hasMailbox ? defaultRecipients(customer, messages, inboxes.find(({ name }) => name === conversation.inbox)?.addresses ?? []) : undefined;
+  const hasVoicemail = messages.some(isVoicemail);
   const canReopen = (!live || state === 'CONVERSATION_STATE_WRAP_UP') && channel !== 'CHANNEL_CHAT' && can(session, 'Conversations/ActOnConversation');
   const typist = view.isCustomerTyping ? customerName(customer) : view.isAgentTyping && !isOwn && names.agent(agent);
   return (
@@ -52,13 +55,13 @@ export function ConversationPanel({ id }: { id: string }): VNode {
         <div>
           <h2><bdi>{subject || customerName(customer)}</bdi></h2>
           <p class="muted">
-            {[channelLabels[channel], names.queue(queue), !isOwn && names.agent(agent), conversationStates[state]].filter(Boolean).join(' · ')}{' '}
+            {[channelLabels[channel], names.queue(queue), !isOwn && names.agent(agent), describeState(live ?? conversation, names)].filter(Boolean).join(' · ')}{' '}
             {live && <Timer sinceMs={live.since_ms} untilMs={state === 'CONVERSATION_STATE_WRAP_UP' ? live.until_ms : 0} />}
             {live?.follow_up_ms ? <> <span class="badge info">{t.followUpAt(formatTimestamp(live.follow_up_ms))}</span></> : null}
             {live?.customer_away && !live.customer_left && <> <span class="badge warning" role="status">{t.visitorAway}</span></>}
           </p>
         </div>
-        {canWrite && <Actions conversation={conversation} live={live} isOwn={isOwn} hasMailbox={hasMailbox} lastMessage={lastMessage} />}
+        {canWrite && <Actions conversation={conversation} live={live} isOwn={isOwn} hasMailbox={hasMailbox} hasVoicemail={hasVoicemail} lastMessage={lastMessage} />}
         {canReopen && <TakeButton id={id} action="REOPEN" />}
       </header>
       {warning}
@@ -68,7 +71,7 @@ export function ConversationPanel({ id }: { id: string }): VNode {
       </Transcript>
       <p class="conversation-typing">{typist && t.isTyping(typist)}</p>
       {canWrite && (
-        <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn} replyToAll={replyToAll}
+        <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn && !hasVoicemail} replyToAll={replyToAll}
           beforeReply={state === 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER' ? () => actOn(id, 'ACCEPT') : undefined} />
       )}
       {isOwn && <DispositionForm conversation={live} />}

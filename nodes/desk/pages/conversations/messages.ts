@@ -46,6 +46,13 @@ export const t = defineMessages({
   messages: ['Messages', 'Nachrichten', 'Сообщения', 'Mensajes'],
   visitor: ['Visitor', 'Besucher', 'Посетитель', 'Visitante'],
   internalNote: ['Internal note', 'Interne Notiz', 'Внутренняя заметка', 'Nota interna'],
+  inFlow: [
+    (flow: string) => `In flow ${flow}`,
+    (flow: string) => `Im Ablauf ${flow}`,
+    (flow: string) => `В сценарии ${flow}`,
+    (flow: string) => `En el flujo IVR ${flow}`,
+  ],
+  options: ['Options', 'Optionen', 'Варианты', 'Opciones'],
   autoReply: ['Automatic reply', 'Automatische Antwort', 'Автоответ', 'Respuesta automática'],
   automatic: ['Automatic message', 'Automatische Nachricht', 'Автоматическое сообщение', 'Mensaje automático'],
   customerLeft: ['The customer ended the chat.', 'Der Kunde hat den Chat beendet.', 'Клиент завершил чат.', 'El cliente finalizó el chat.'],

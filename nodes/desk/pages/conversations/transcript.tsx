@@ -96,11 +96,17 @@ function Message({ conversation, customer, message, menu }: Pick<TranscriptProps
         {menu?.(message)}
       </p>
       {message.email ? <EmailBody conversation={conversation} message={message} email={message.email} /> : <MessageText>{message.text}</MessageText>}
+      <MenuOptions message={message} />
       <Attachments conversation={conversation} message={message} />
       {message.notices.map((notice, index) => <p key={index} class="conversation-notice">{notice}</p>)}
       {message.delivery_error && <p class="warning-box">{message.delivery_error}</p>}
     </li>
   );
+}
+
+/** A desk server of the previous release sends no buttons. */
+function MenuOptions({ message: { buttons = [] } }: { message: Partial<ConversationMessage> }): VNode | null {
+  return buttons.length ? <p class="conversation-notice">{t.options}: <bdi>{buttons.join(' · ')}</bdi></p> : null;
 }
 
 export function MessageText({ children }: { children: ComponentChildren }): VNode | null {

@@ -2,16 +2,19 @@
 import type { VNode } from 'preact';
 import { useContext } from 'preact/hooks';
 import { ErrorText, InputFrame } from '../config/editor-parts.tsx';
-import { ReferencePicker } from '../config/reference-picker.tsx';
+import { QueueChannelsContext, ReferencePicker } from '../config/reference-picker.tsx';
 import { asMapping, asText, isMapping, withKey, type ConfigMapping, type ConfigValue } from '../config/values.ts';
 import { Button } from '../ui/button.tsx';
 import { Field, Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
+import { CallbackFields } from './callback-fields.tsx';
 import { ExpressionFields } from './expression-fields.tsx';
 import { t as expressionTexts } from './expression-messages.ts';
 import { appendSequence, ensureLabel } from './flow-edits.ts';
 import { OpenStepContext, useFlowEditor } from './flow-editor-state.ts';
-import { ACTION_KINDS, COMPUTED_KINDS, VERSION_16_KINDS, actionKind, isComputed, keyOf, promptOfAction, textOf, valueOf, type Action, type ActionKind, type Step } from './flow-model.ts';
+import {
+  ACTION_KINDS, COMPUTED_KINDS, VERSION_16_KINDS, actionKind, callbackSettings, isComputed, keyOf, promptOfAction, textOf, valueOf, type Action, type ActionKind, type Step,
+} from './flow-model.ts';
 import { recordingActions, stepNames, t } from './messages.ts';
 import { PromptChoice } from './speech-editor.tsx';
 import { describeStep, stepTitle } from './step-descriptions.ts';
@@ -21,7 +24,7 @@ const SUMMARY_CHARS_MAX = 40;
 /** Precedes the kind of a destination in the option that an expression names. */
 const COMPUTED = 'computed ';
 const REFERENCES: Partial<Record<ActionKind, [kind: string, label: string]>> = {
-  queue: ['Queue', common.queue], callback: ['Queue', common.queue], agent: ['Agent', common.agent], flow: ['Flow', t.flow], call: ['Flow', t.flow],
+  queue: ['Queue', common.queue], agent: ['Agent', common.agent], flow: ['Flow', t.flow], call: ['Flow', t.flow],
 };
 
 interface ActionEditorProps {
@@ -92,8 +95,15 @@ function TargetFields(props: ActionEditorProps & { kind: ActionKind }): VNode {
   const frame = { path: `${path}.${key}` };
   if (isComputed(action)) return <ExpressionFields {...frame} section="computed-destination" hasAllowList={kind === 'number'} value={asMapping(value)} onChange={set} />;
   const [referenceKind, referenceLabel = ''] = REFERENCES[kind] ?? [];
-  if (referenceKind) return <InputFrame {...frame} label={referenceLabel}>{(attributes) => <ReferencePicker {...attributes} kind={referenceKind} value={asText(value)} onChange={set} />}</InputFrame>;
+  if (referenceKind) {
+    return (
+      <QueueChannelsContext.Provider value={editor.queueChannels}>
+        <InputFrame {...frame} label={referenceLabel}>{(attributes) => <ReferencePicker {...attributes} kind={referenceKind} value={asText(value)} onChange={set} />}</InputFrame>
+      </QueueChannelsContext.Provider>
+    );
+  }
   switch (kind) {
+    case 'callback': return <CallbackFields {...frame} settings={callbackSettings(action)} onChange={set} />;
     case 'voicemail': return <MailboxFields index={index} path={frame.path} box={asMapping(value)} onChange={set} />;
     case 'hang-up': {
       const setPrompt = (prompt: string | undefined): void => {

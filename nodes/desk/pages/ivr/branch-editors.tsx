@@ -6,7 +6,7 @@ import { Button } from '../ui/button.tsx';
 import { showForm } from '../ui/dialog.tsx';
 import { Field, Options } from '../ui/field.tsx';
 import { ActionEditor } from './action-editor.tsx';
-import { replaceStep, withBranch, withIntentSetting, withOption, withoutIdleSpeechSettings } from './flow-edits.ts';
+import { replaceStep, withBranch, withIntentSetting, withMovedKey, withOption, withoutIdleSpeechSettings } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { BUILT_IN_INTENTS, DTMF_KEYS, branchesOf, isSpokenIntent, type Branch, type Step } from './flow-model.ts';
 import { branchPath, stepPath } from './flow-problems.ts';
@@ -46,7 +46,7 @@ export function NamedBranches({ index, group }: { index: number, group: 'keys' |
     focusRow(name);
   }
   function changeKey(branch: Branch, name: string): void {
-    setStep(withBranch(withBranch(step, { group, name }, branch.action), branch, undefined));
+    setStep(withMovedKey(step, branch, name));
     focusRow(name);
   }
   function remove(branch: Branch, button: HTMLElement): void {

@@ -3,7 +3,8 @@ import type { VNode } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import { ErrorText, ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
 import { nameFromTitle } from '../config/identifiers.ts';
-import { ReferencePicker } from '../config/reference-picker.tsx';
+import { kindLabel } from '../config/labels.ts';
+import { QueueChannelsContext, ReferencePicker } from '../config/reference-picker.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { validateDocument, type FieldErrors } from '../config/validation.ts';
 import { asList, asMapping, asText, type ConfigDocument, type ConfigMapping } from '../config/values.ts';
@@ -15,11 +16,15 @@ import { formatComparison, parseComparison } from './comparison.ts';
 import { ComparisonFields, ExpressionFields } from './expression-fields.tsx';
 import { t as expressionTexts } from './expression-messages.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { fieldsOf, valueOf } from './flow-model.ts';
+import { SCHEDULE_CONDITIONS, fieldsOf, valueOf } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
 import { conditionNames, t } from './messages.ts';
 
-const SIMPLE_CONDITIONS = ['closed', 'open', 'caller', 'region', 'forwarded-from'] as const;
+const SIMPLE_CONDITIONS = ['closed', 'open', 'holiday', 'switch', 'caller', 'region', 'forwarded-from'] as const;
+const VERSION_16_CONDITIONS = ['holiday', 'switch'];
+const REFERENCES: Partial<Record<typeof SIMPLE_CONDITIONS[number], [kind: string, label: string]>> = {
+  caller: ['Caller', t.callerList], region: ['Region', t.region], switch: ['Switch', kindLabel('Switch')],
+};
 
 export function ConditionEditor({ index, onChange }: { index: number, onChange: (when: ConfigMapping | undefined) => void }): VNode {
   const editor = useFlowEditor();
@@ -33,7 +38,7 @@ export function ConditionEditor({ index, onChange }: { index: number, onChange: 
   const comparison = onlyKey === 'expr' && wanted !== 'expr' ? parseComparison(asText(when['expr'])) : undefined;
   const choice = simple ?? (comparison ? 'comparison' : onlyKey === 'expr' ? 'expr' : keys.length || wanted === 'other' ? 'other' : '');
   const name = simple ? asText(when[simple]) : '';
-  const isSchedule = (key: string | undefined): boolean => key === 'open' || key === 'closed';
+  const isSchedule = (key: string | undefined): boolean => SCHEDULE_CONDITIONS.includes(key ?? '');
   function choose(chosen: string): void {
     setWanted(chosen);
     if (chosen === 'comparison') onChange({ expr: formatComparison({ variable: '', operator: '==', value: '' }) });
@@ -42,24 +47,27 @@ export function ConditionEditor({ index, onChange }: { index: number, onChange: 
   }
 
   const path = `${stepPath(index)}.when`;
+  const offered = SIMPLE_CONDITIONS.filter((key) => editor.hasExpressions || !VERSION_16_CONDITIONS.includes(key));
+  const [referenceKind, referenceLabel = ''] = (simple && REFERENCES[simple]) ?? [];
   const computed = editor.hasExpressions ? [['comparison', expressionTexts.compareVariable], ['expr', conditionNames.expr]] as const : [];
   return (
     <div class="stack">
       <SelectField label={t.condition} value={choice} onChange={choose}
-        options={[['', t.always], ...SIMPLE_CONDITIONS.map((key) => [key, conditionNames[key]] as const), ...computed, ['other', t.otherConditions]]} />
+        options={[['', t.always], ...offered.map((key) => [key, conditionNames[key]] as const), ...computed, ['other', t.otherConditions]]} />
       {comparison && <ComparisonFields path={path} comparison={comparison} onChange={(expr) => onChange({ expr })} />}
       {choice === 'expr' && <ExpressionFields section="conditions" path={path} value={when} onChange={onChange} />}
       {simple === 'forwarded-from' && <ForwardingNumbers path={`${path}.${simple}`} numbers={asList(when[simple]).map(asText)} onChange={(numbers) => onChange({ [simple]: numbers })} />}
-      {simple && simple !== 'forwarded-from' && (isSchedule(simple)
-        ? <ScheduleChoice path={path} name={name} onChange={(chosen) => onChange({ [simple]: chosen })} />
-        : (
-          <InputFrame label={simple === 'caller' ? t.callerList : t.region} path={path}>
-            {(attributes) => <ReferencePicker {...attributes} kind={simple === 'caller' ? 'Caller' : 'Region'} value={name} onChange={(chosen) => onChange({ [simple]: chosen })} />}
-          </InputFrame>
-        ))}
+      {simple && isSchedule(simple) && <ScheduleChoice path={path} name={name} onChange={(chosen) => onChange({ [simple]: chosen })} />}
+      {simple && referenceKind && (
+        <InputFrame label={referenceLabel} path={path}>
+          {(attributes) => <ReferencePicker {...attributes} kind={referenceKind} value={name} onChange={(chosen) => onChange({ [simple]: chosen })} />}
+        </InputFrame>
+      )}
       {choice === 'other' && (
-        <SchemaFields section="flow-step" only={['when']} path={stepPath(index)} errors={errors} value={fieldsOf(editor.steps[index])}
-          onChange={(step) => onChange(step['when'] === undefined ? undefined : asMapping(step['when']))} />
+        <QueueChannelsContext.Provider value={editor.queueChannels}>
+          <SchemaFields section="flow-step" only={['when']} path={stepPath(index)} errors={errors} value={fieldsOf(editor.steps[index])}
+            onChange={(step) => onChange(step['when'] === undefined ? undefined : asMapping(step['when']))} />
+        </QueueChannelsContext.Provider>
       )}
     </div>
   );

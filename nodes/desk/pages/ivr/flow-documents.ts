@@ -1,7 +1,7 @@
 // The documents that are edited together: a flow, and the prompts, business hours, queues and phone numbers that change with it.
 import { merge } from '../config/merge.ts';
 import { asList, asMapping, isEqual, withKey, type ConfigDocument, type ConfigValue } from '../config/values.ts';
-import { promptsOfFlow, valueOf, type Step } from './flow-model.ts';
+import { SCHEDULE_CONDITIONS, promptsOfFlow, valueOf, type Step } from './flow-model.ts';
 import { mergeSteps, type Side, type StepConflict } from './step-merge.ts';
 
 export const DRAFT_KINDS = ['Flow', 'Prompt', 'Schedule', 'Number', 'Queue'] as const;
@@ -40,7 +40,7 @@ export function changedDocuments(flow: string, documents: Documents, others: Doc
   const steps = stepsIn(documents, flow);
   const flowKey = documentKey({ kind: 'Flow', name: flow });
   const prompts = new Set(promptsOfFlow(documents.get(flowKey)));
-  const schedules = new Set(steps.map((step) => asMapping(valueOf(step, 'when'))).flatMap((when) => [when['open'], when['closed']]));
+  const schedules = new Set(steps.map((step) => asMapping(valueOf(step, 'when'))).flatMap((when) => SCHEDULE_CONDITIONS.map((key) => when[key])));
   const isUsed = ({ kind, name }: ConfigDocument): boolean => kind === 'Prompt' ? prompts.has(name) : kind !== 'Schedule' || schedules.has(name);
   return new Map([...documents].filter(([key, document]) => key === flowKey || (isUsed(document) && !isEqual(document, others.get(key)))));
 }

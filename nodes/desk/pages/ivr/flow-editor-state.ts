@@ -1,7 +1,8 @@
 // The state of the flow editor: the draft of the flow and its related documents, and the undo history.
 import { createContext } from 'preact';
 import { useContext, useEffect, useMemo, useRef } from 'preact/hooks';
-import { hasExpressions, hasSpeechDialogue } from '../api/cluster-version.ts';
+import { hasExpressions, hasSpeechDialogue, hasTextRouting } from '../api/cluster-version.ts';
+import { ALL_CHANNELS } from '../config/reference-picker.tsx';
 import type { FieldErrors } from '../config/validation.ts';
 import { asList, type ConfigDocument } from '../config/values.ts';
 import { useDefaultLanguage } from '../prompts/prompt-audio.ts';
@@ -34,8 +35,10 @@ export interface FlowEditor extends FlowView {
   flow: ConfigDocument;
   /** Whether the cluster's version accepts slot questions, thresholds, out-of-scope examples and a destination for "agent". */
   isUpgraded: boolean;
-  /** Whether it also accepts expressions, sub-flows and splits. */
+  /** Whether it also accepts expressions, sub-flows, splits, switches, texts, buttons and scheduled callbacks. */
   hasExpressions: boolean;
+  /** The channels of the queues that the flow can send contacts to, or test. Callbacks and voicemail always need voice queues. */
+  queueChannels: readonly string[];
   setFlow: (flow: ConfigDocument) => void;
   setSteps: (steps: readonly Step[]) => void;
   /** The errors by field path. They appear after an attempt to save or publish. */
@@ -92,6 +95,7 @@ export function useFlowEditorState(draft: FlowDraft): FlowEditor {
     layout: useMemo(() => layOut(steps, agentRequest), [steps, agentRequest]),
     isUpgraded: hasSpeechDialogue(useApp().session),
     hasExpressions: hasExpressions(useApp().session),
+    queueChannels: hasTextRouting(useApp().session) ? ALL_CHANNELS : ['voice'],
     setSteps: (changed) => setFlow({ ...draft.flow ?? flow, steps: [...changed] }),
     errors: new Map(failure ? [...failure.serverErrors, ...draft.problems(failure.action)] : []),
     find: (kind, other) => draft.edited.get(documentKey({ kind, name: other })) ?? draft.stored.live.get(documentKey({ kind, name: other })),

@@ -3,8 +3,8 @@ import { unusedName } from '../config/identifiers.ts';
 import { asList, asMapping, isEqual, isMapping, withKey, type ConfigValue } from '../config/values.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import {
-  ALWAYS_CONFIRM, CONFIRM_PROMPT, KEYPAD_PROMPT, OUT_OF_SCOPE, THRESHOLD_KEYS, acceptsSpeech, actionKind, branchesOf, canFail, continuesToNext, fieldsOf, indexLabels, intentOf,
-  isSpokenIntent, jumpLabels, keyOf, spokenIntents, stepKind, textOf, valueOf, type Action, type Branch, type Step,
+  ALWAYS_CONFIRM, CONFIRM_PROMPT, KEYPAD_PROMPT, OUT_OF_SCOPE, THRESHOLD_KEYS, acceptsSpeech, actionKind, branchesOf, buttonsOf, canFail, continuesToNext, fieldsOf, indexLabels,
+  intentOf, isSpokenIntent, jumpLabels, keyOf, spokenIntents, stepKind, textOf, valueOf, type Action, type Branch, type Step,
 } from './flow-model.ts';
 
 type Steps = readonly Step[];
@@ -36,7 +36,20 @@ export function withBranch(step: Step | undefined, { group, name }: Omit<Branch,
   }
   const entry = action !== undefined && isSpokenIntent(step, { group }) ? withIntentAction(intentOf(step, name), action) : action;
   const actions = withKey(asMapping(valueOf(step, group)), name, entry);
-  return withField(step, group, Object.keys(actions).length ? actions : undefined);
+  const changed = withField(step, group, Object.keys(actions).length ? actions : undefined);
+  return group === 'keys' && action === undefined ? withButton(changed, name, undefined) : changed;
+}
+
+/** Sets the text of a key's button. An undefined text removes the button. */
+export function withButton(step: Step | undefined, key: string, text: ConfigValue | undefined): Step {
+  const buttons = withKey(buttonsOf(step), key, text);
+  return withField(step, 'buttons', Object.keys(buttons).length ? buttons : undefined);
+}
+
+/** Moves an option of a menu, with its button, to another DTMF key. */
+export function withMovedKey(step: Step | undefined, branch: Branch, key: string): Step {
+  const copied = withButton(withBranch(step, { group: 'keys', name: key }, branch.action), key, buttonsOf(step)[branch.name]);
+  return withBranch(copied, branch, undefined);
 }
 
 /** Like `withBranch`. While a menu has one option and its fallback does the same, the fallback follows that option. */

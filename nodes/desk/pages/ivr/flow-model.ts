@@ -13,6 +13,8 @@ export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'ca
 export const COMPUTED_KINDS = ['queue', 'agent', 'number', 'flow'] as const;
 /** The steps and actions that need cluster version 16. */
 export const VERSION_16_KINDS = ['call', 'return', 'split'];
+/** The conditions that name a Schedule document. */
+export const SCHEDULE_CONDITIONS = ['open', 'closed', 'holiday'];
 export type ActionKind = typeof ACTION_KINDS[number] | 'again';
 /** An `ask` step is a `menu`, collects `digits` or a `slot`, or is a `survey`. */
 export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'slot' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'sms' | 'split' | 'unknown';
@@ -178,6 +180,22 @@ export function promptOfAction(action: Action | undefined): string {
 export function smsSettings(step: Step | undefined): ConfigMapping {
   const value = valueOf(step, 'sms');
   return isMapping(value) ? value : { template: asText(value) };
+}
+
+/** Returns the settings of a `callback` action, which may be written as only the name of its queue. */
+export function callbackSettings(action: Action | undefined): ConfigMapping {
+  const value = valueOf(action, 'callback');
+  return isMapping(value) ? value : { queue: asText(value) };
+}
+
+/** Returns the text, or the text in each language, of a part of `say` or `ask`. It is undefined for a prompt and for a variable. */
+export function textOfPart(part: ConfigValue | undefined): ConfigValue | undefined {
+  return asMapping(part)['text'];
+}
+
+/** Returns the text of each key's button, by key. */
+export function buttonsOf(step: Step | undefined): ConfigMapping {
+  return asMapping(valueOf(step, 'buttons'));
 }
 
 /** Returns the prompts that a step can play, once for each use. */

@@ -1,12 +1,13 @@
 // Finds the mistakes in a flow that the schema cannot describe, so that they appear at their step in the user's language.
 import { t as config } from '../config/messages.ts';
-import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
+import { validateFields } from '../config/validation.ts';
+import { asList, asMapping, asText, type ConfigDocument, type ConfigValue } from '../config/values.ts';
 import { promptVersions } from '../prompts/prompt-content.ts';
 import { t as expressions } from './expression-messages.ts';
 import { layOut } from './flow-layout.ts';
 import {
-  AGENT_REQUEST, BUILT_IN_INTENTS, actionKind, branchesOf, choicesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, splitPercent, stepKind, textOf, valueOf,
-  type Action, type Branch, type Step,
+  AGENT_REQUEST, BUILT_IN_INTENTS, actionKind, branchesOf, buttonsOf, callbackSettings, choicesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, speechKey,
+  splitPercent, stepKind, textOf, textOfPart, valueOf, type Action, type Branch, type Step,
 } from './flow-model.ts';
 import { t } from './messages.ts';
 import { t as speech } from './speech-messages.ts';
@@ -34,12 +35,19 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     else if (kind === 'voicemail' && !box['queue'] && !box['agent']) problems.set(`${path}.${keyOf(action, kind)}`, t.chooseMailbox);
     else if (kind && valueOf(action, kind) === '') problems.set(`${path}.${kind}`, t.chooseDestination);
     else if (kind && asMapping(valueOf(action, kind))['expr'] === '') problems.set(`${path}.${kind}.expr`, config.required);
+    else if (kind === 'callback') validateFields('scheduled-callback', callbackSettings(action), `${path}.${kind}`).forEach((message, at) => problems.set(at, message));
   }
   function checkPrompts(step: Step | undefined, index: number): void {
     for (const name of promptsOf(step)) {
       const prompt = findPrompt(name);
       if (prompt && promptVersions(prompt).some(({ text }) => text?.trim() === '')) problems.set(promptPath(index, name), t.emptyPrompt);
     }
+  }
+  function checkTexts(step: Step, path: string): void {
+    const hasGap = (text: ConfigValue | undefined): boolean => text !== undefined && promptVersions({ text }).some((version) => !version.text?.trim());
+    const field = speechKey(step) ?? 'say';
+    if (asList(valueOf(step, field)).map(textOfPart).some(hasGap)) problems.set(`${path}.${field}`, t.emptyText);
+    for (const [key, text] of Object.entries(buttonsOf(step))) if (hasGap(text)) problems.set(`${path}.buttons.${key}`, t.emptyText);
   }
   checkAction(flow[AGENT_REQUEST], AGENT_REQUEST);
   checkPrompts(flow[AGENT_REQUEST], FLOW_INDEX);
@@ -60,6 +68,7 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     if (textOf(step, 'type') === 'choice' && choicesOf(step).length < 2) problems.set(`${path}.choices`, speech.needsChoices);
     choicesOf(step).forEach(({ value }, position) => asText(value).trim() || problems.set(`${path}.choices[${position}].value`, config.required));
     checkPrompts(step, index);
+    checkTexts(step, path);
   });
   return problems;
 }

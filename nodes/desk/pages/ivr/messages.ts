@@ -34,6 +34,8 @@ export const stepNames = defineMessages({
 export const conditionNames = defineMessages({
   'closed': ['Outside business hours', 'Außerhalb der Öffnungszeiten', 'В нерабочее время', 'Fuera del horario de atención'],
   'open': ['During business hours', 'Während der Öffnungszeiten', 'В рабочее время', 'Durante el horario de atención'],
+  'holiday': ['On a holiday or special date', 'An Feiertagen und Sondertagen', 'В праздник или особую дату', 'En un día festivo o una fecha especial'],
+  'switch': ['Switch is on', 'Schalter ist eingeschaltet', 'Переключатель включён', 'El interruptor está activado'],
   'caller': ['Caller is on a list', 'Anrufer steht auf einer Liste', 'Абонент есть в списке', 'El llamante está en una lista'],
   'region': ['Caller is from a region', 'Anrufer kommt aus einer Region', 'Абонент из региона', 'El llamante es de una región'],
   'forwarded-from': ['Call was forwarded from', 'Anruf wurde weitergeleitet von', 'Вызов переадресован с номера', 'La llamada se desvió desde'],
@@ -252,6 +254,13 @@ export const t = defineMessages({
   ],
   playMore: ['Then play', 'Danach abspielen', 'Затем воспроизвести', 'Reproducir después'],
   anotherPrompt: ['Another prompt', 'Eine weitere Ansage', 'Ещё один аудиоролик', 'Otra locución'],
+  spokenText: [
+    'A text, which can contain variables',
+    'Einen Text, der Variablen enthalten kann',
+    'Текст, в котором могут быть переменные',
+    'Un texto, que puede contener variables',
+  ],
+  buttonOfKey: [(key: string) => `Button ${key}`, (key: string) => `Schaltfläche ${key}`, (key: string) => `Кнопка ${key}`, (key: string) => `Botón ${key}`],
   spokenVariable: ['The value of a variable', 'Den Wert einer Variablen', 'Значение переменной', 'El valor de una variable'],
   variable: ['Variable', 'Variable', 'Переменная', 'Variable'],
   readAs: ['Read aloud as', 'Vorlesen als', 'Как произносить', 'Leer en voz alta como'],
@@ -296,6 +305,7 @@ export const t = defineMessages({
     'Agregue al menos una tecla o una intención hablada.',
   ],
   needsPhrase: ['Add at least one phrase.', 'Fügen Sie mindestens eine Formulierung hinzu.', 'Добавьте хотя бы одну фразу.', 'Agregue al menos una frase.'],
+  emptyText: ['Enter the text in each language.', 'Geben Sie den Text in jeder Sprache ein.', 'Введите текст на каждом языке.', 'Escriba el texto en cada idioma.'],
   emptyPrompt: [
     'Type a text, or add a recording.',
     'Geben Sie einen Text ein oder fügen Sie eine Aufnahme hinzu.',

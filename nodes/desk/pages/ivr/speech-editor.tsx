@@ -1,9 +1,11 @@
-// Edits what a step plays: prompts, whose text or audio is changed in place, and call variables that are read aloud.
+// Edits what a step plays: prompts, whose text or audio is changed in place, texts, and call variables that are read aloud.
 import type { VNode } from 'preact';
 import { useContext } from 'preact/hooks';
 import { ErrorText, ErrorsContext } from '../config/editor-parts.tsx';
+import { fieldHelp, fieldLabel } from '../config/labels.ts';
 import { canChange } from '../config/permissions.ts';
 import { ReferencePicker } from '../config/reference-picker.tsx';
+import { findField } from '../config/schema.ts';
 import { asList, asText, isMapping, type ConfigDocument, type ConfigMapping, type ConfigValue } from '../config/values.ts';
 import { PromptFields } from '../prompts/prompt-editor.tsx';
 import { useApp } from '../shell/app-context.ts';
@@ -12,22 +14,31 @@ import { Field, SelectField, TextField } from '../ui/field.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { documentKey, promptPrefix } from './flow-documents.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { promptsOfFlow, valueOf } from './flow-model.ts';
+import { promptsOfFlow, textOfPart, valueOf } from './flow-model.ts';
 import { promptPath, stepPath } from './flow-problems.ts';
 import { spokenFormats, t } from './messages.ts';
 import { promptVersion } from './step-descriptions.ts';
+import { TranslatedText } from './translated-text.tsx';
 
 const PARTS_MAX = 16;
+const TEXT_CHARS_MAX = 500;
 
 export function SpeechEditor({ index, field, onChange }: { index: number, field: 'say' | 'ask', onChange: (parts: ConfigValue) => void }): VNode {
   const editor = useFlowEditor();
   const parts = asList(valueOf(editor.steps[index], field));
-  const setParts = (changed: ConfigValue[]): void => onChange(changed.length === 1 && typeof changed[0] === 'string' ? changed[0] : changed);
+  // As the server prints it, a single prompt or text is not a list.
+  function setParts(changed: ConfigValue[]): void {
+    const [only = null] = changed.length === 1 ? changed : [];
+    onChange(typeof only === 'string' || textOfPart(only) !== undefined ? only : changed);
+  }
+  /** A new step begins with an empty prompt, which a text replaces. */
+  const isBlank = (part: ConfigValue): boolean => editor.find('Prompt', asText(part))?.['text'] === '';
   return (
     <div class="stack">
       {parts.map((part, position) => {
         const onRemove = parts.length > 1 ? () => setParts(parts.toSpliced(position, 1)) : undefined;
         const setPart = (changed: ConfigValue): void => setParts(parts.with(position, changed));
+        if (textOfPart(part) !== undefined) return <SpokenText key={position} part={part} onChange={setPart} onRemove={onRemove} />;
         return isMapping(part)
           ? <SpokenVariable key={position} part={part} onChange={setPart} onRemove={onRemove} />
           : <PromptChoice key={position} index={index} name={asText(part)} onChange={setPart} onRemove={onRemove} />;
@@ -36,6 +47,7 @@ export function SpeechEditor({ index, field, onChange }: { index: number, field:
       <p>
         <MenuButton icon="plus" variant="plain" disabled={parts.length >= PARTS_MAX} items={() => [
           { label: t.anotherPrompt, onSelect: () => setParts([...parts, editor.addPrompt().name]) },
+          editor.hasExpressions && { label: t.spokenText, onSelect: () => setParts([...parts.filter((part) => !isBlank(part)), { text: '' }]) },
           { label: t.spokenVariable, onSelect: () => setParts([...parts, { digits: '' }]) },
         ]}>{t.playMore}</MenuButton>
       </p>
@@ -87,6 +99,17 @@ export function PromptChoice({ index, name, onChange, onRemove }: PromptChoicePr
 function emptyTextErrors(prompt: ConfigMapping | undefined, error: string): Map<string, string> {
   const text = prompt?.['text'];
   return new Map(isMapping(text) ? Object.keys(text).filter((language) => !asText(text[language]).trim()).map((language) => [`text.${language}`, error]) : [['text', error]]);
+}
+
+function SpokenText({ part, onChange, onRemove }: { part: ConfigValue, onChange: (part: ConfigMapping) => void, onRemove: (() => void) | undefined }): VNode {
+  const field = findField('spoken-text', 'text');
+  const label = fieldLabel({ section: 'spoken-text', key: 'text' });
+  return (
+    <div class="ivr-branch-fields ivr-named">
+      <TranslatedText label={label} help={field && fieldHelp(field)} value={textOfPart(part)} charsMax={TEXT_CHARS_MAX} isMultiline onChange={(text) => onChange({ text })} />
+      {onRemove && <Button class="ivr-remove" icon="trash" variant="plain" label={t.remove(label)} onClick={onRemove} />}
+    </div>
+  );
 }
 
 function SpokenVariable({ part, onChange, onRemove }: { part: ConfigMapping, onChange: (part: ConfigMapping) => void, onRemove: (() => void) | undefined }): VNode {

@@ -6,7 +6,9 @@ import { versionFor, type PromptVersion } from '../prompts/prompt-content.ts';
 import type { IconName } from '../ui/icon.tsx';
 import { t as expressionTexts } from './expression-messages.ts';
 import type { FlowView } from './flow-editor-state.ts';
-import { isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, valueOf, type Action, type Branch, type Step, type StepKind } from './flow-model.ts';
+import {
+  buttonsOf, callbackSettings, isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, textOfPart, valueOf, type Action, type Branch, type Step, type StepKind,
+} from './flow-model.ts';
 import { conditionNames, recordingActions, stepNames, t } from './messages.ts';
 import { t as speechTexts } from './speech-messages.ts';
 
@@ -62,7 +64,8 @@ export function describeValue(value: ConfigValue | undefined): string {
 
 /** The kind of document that each field of a step or a condition names. */
 const REFERENCED_KINDS: Record<string, string> = {
-  open: 'Schedule', closed: 'Schedule', caller: 'Caller', region: 'Region', of: 'Queue', queue: 'Queue', callback: 'Queue', agent: 'Agent', flow: 'Flow', call: 'Flow', template: 'SmsTemplate',
+  open: 'Schedule', closed: 'Schedule', holiday: 'Schedule', switch: 'Switch', caller: 'Caller', region: 'Region', of: 'Queue', queue: 'Queue', agent: 'Agent',
+  flow: 'Flow', call: 'Flow', template: 'SmsTemplate',
 };
 
 /** Returns the display name of the document that a field names, or an empty text if it names none. */
@@ -79,11 +82,22 @@ export function describeCondition(view: FlowView, step: Step | undefined): strin
   }).join(' · ');
 }
 
+/** Returns a text of the flow in the default language. */
+function describeText(view: FlowView, text: ConfigValue | undefined): string {
+  return versionFor({ text }, '', view.defaultLanguage)?.text?.trim() || t.noText;
+}
+
+function describePart(view: FlowView, part: ConfigValue): string {
+  if (textOfPart(part) !== undefined) return describeText(view, textOfPart(part));
+  return isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(view, asText(part));
+}
+
 /** Returns the details of a step or an action: what it says, or where it sends the call. */
 export function describeStep(view: FlowView, step: Step | undefined): string {
   const [kind, speech] = [stepKind(step), speechKey(step)];
   if (speech) {
-    return asList(valueOf(step, speech)).map((part) => isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(view, asText(part))).join(' ');
+    const buttons = Object.values(buttonsOf(step)).map((text) => `[${describeText(view, text)}]`);
+    return [...asList(valueOf(step, speech)).map((part) => describePart(view, part)), ...buttons].join(' ');
   }
   switch (kind) {
     case 'again': case 'do-not-call': case 'return': case 'split': return '';
@@ -101,6 +115,10 @@ export function describeStep(view: FlowView, step: Step | undefined): string {
     case 'voicemail': {
       const box = asMapping(valueOf(step, kind));
       return titleOf(view, 'queue', box['queue']) || titleOf(view, 'agent', box['agent']) || t.notChosen;
+    }
+    case 'callback': {
+      const { queue, number, at } = callbackSettings(step);
+      return [titleOf(view, 'queue', queue) || t.notChosen, asText(asMapping(number)['expr']), describeValue(at)].filter(Boolean).join(' · ');
     }
     case 'jump': {
       const target = view.layout.labels.get(textOf(step, kind));

@@ -8,6 +8,7 @@ import { asMapping } from '../config/values.ts';
 import { Button } from '../ui/button.tsx';
 import { ActionEditor } from './action-editor.tsx';
 import { BranchEditor, NamedBranches } from './branch-editors.tsx';
+import { ButtonFields } from './button-fields.tsx';
 import { ConditionEditor } from './condition-editor.tsx';
 import { replaceStep, setLabel, withField, withoutIdleSpeechSettings } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
@@ -88,10 +89,11 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
       {editor.isUpgraded && acceptsSpeech(step) && textOf(step, 'type') !== 'text' && <KeypadPrompt index={index} onChange={setStep} />}
       {!editor.isUpgraded && acceptsSpeech(step) && <p class="muted">{laterSettings.map((key) => fieldLabel({ section: 'ask-step', key })).join(', ')}: {speechTexts.needsUpgrade}</p>}
       {needsFallback && otherwise}
-      <details open={[...errors.keys()].some((errorPath) => ['when', 'label', ...needsFallback ? [] : ['otherwise'], ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
+      <details open={[...errors.keys()].some((errorPath) => ['when', 'label', 'buttons', ...needsFallback ? [] : ['otherwise'], ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
         <summary>{t.moreSettings}</summary>
         <div class="stack">
           {schemaFields(more)}
+          {editor.hasExpressions && speech === 'ask' && <ButtonFields index={index} onChange={setStep} />}
           {!needsFallback && (kind === 'say' || (editor.hasExpressions && kind !== 'unknown' && canFail(step))) && otherwise}
           {!isDecision && condition}
           <InputFrame label={t.label} help={t.labelHelp} path={`${path}.label`}>

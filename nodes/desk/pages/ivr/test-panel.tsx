@@ -92,6 +92,7 @@ function describePart(editor: FlowEditor, part: string, language: string): strin
   // A part that begins with `@` is the voicemail that the caller has just recorded.
   if (part.startsWith('@')) return t.ownVoicemail;
   const value = spokenValue(part);
+  if (part.startsWith('=say:')) return value ?? '';
   return part === 'beep' ? t.beep : value === undefined ? describePrompt(editor, part, language) : describeSlotValue(value);
 }
 

@@ -22,6 +22,12 @@ export const t = defineMessages({
     (file: string) => `No se usó ${file} porque la locución se cerró durante la subida.`,
   ],
   language: ['Language', 'Sprache', 'Язык', 'Idioma'],
+  otherTag: [
+    'Or a BCP 47 tag, such as fr-CA or yue',
+    'Oder ein BCP-47-Tag wie fr-CA oder yue',
+    'Или тег BCP 47, например fr-CA или yue',
+    'O una etiqueta BCP 47, como fr-CA o yue',
+  ],
   addLanguage: ['Add language', 'Sprache hinzufügen', 'Добавить язык', 'Agregar idioma'],
   add: ['Add', 'Hinzufügen', 'Добавить', 'Agregar'],
   removeLanguage: [(name: string) => `Remove ${name}`, (name: string) => `${name} entfernen`, (name: string) => `Удалить язык: ${name}`, (name: string) => `Quitar ${name}`],

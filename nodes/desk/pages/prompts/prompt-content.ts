@@ -1,5 +1,6 @@
 // Reads and changes the content of a Prompt document, which has a text or a recording for each language.
 import { asMapping, asText, isMapping, withKey, type ConfigMapping } from '../config/values.ts';
+import { closestLanguage } from './language-tags.ts';
 
 /** What a prompt plays: `text` for speech synthesis, or the hash of a recording. */
 export type PromptContent = { text: string, sound?: undefined } | { sound: string, text?: undefined };
@@ -22,7 +23,7 @@ export function promptVersions(prompt: ConfigMapping): PromptVersion[] {
 /** Returns the version that a caller hears in a language. */
 export function versionFor(prompt: ConfigMapping, language: string, defaultLanguage: string): PromptVersion | undefined {
   const versions = promptVersions(prompt);
-  return [language || defaultLanguage, defaultLanguage, ''].map((wanted) => versions.find((version) => version.language === wanted)).find(Boolean) ?? versions[0];
+  return [language || defaultLanguage, defaultLanguage, ''].map((wanted) => closestLanguage(versions, wanted)).find(Boolean) ?? versions[0];
 }
 
 /** Replaces the content of one language, or removes the language if `content` is undefined. The other languages are unchanged. */

@@ -7,13 +7,13 @@ import { useDocuments } from '../config/documents.ts';
 import { asText, type ConfigMapping } from '../config/values.ts';
 import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { Button } from '../ui/button.tsx';
-import { showForm } from '../ui/dialog.tsx';
 import { errorMessage, showError } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
-import { languageName, languageOptions } from './languages.ts';
+import { AddLanguageButton } from './add-language-button.tsx';
+import { languageName } from './languages.ts';
 import { t } from './messages.ts';
 import { PlayButton } from './play-button.tsx';
 import { uploadAudio, useDefaultLanguage } from './prompt-audio.ts';
@@ -38,11 +38,7 @@ export function PromptFields<Prompt extends ConfigMapping>({ value, onChange, er
   const versions = promptVersions(value);
   const defaultLanguage = useDefaultLanguage();
   const rows = useSynthesisStatus(name);
-  const addLanguage = async (): Promise<void> => {
-    const options = languageOptions().filter(([code]) => !versions.some((version) => (version.language || defaultLanguage) === code));
-    const language = (await showForm({ title: t.addLanguage, action: t.add, fields: [{ name: 'language', label: t.language, options }] }))?.['language'];
-    if (language) onChange(withLanguage(value, language, defaultLanguage));
-  };
+  const languages = versions.map(({ language }) => language || defaultLanguage);
   return (
     <div class="stack">
       {versions.map((version) => {
@@ -53,7 +49,7 @@ export function PromptFields<Prompt extends ConfigMapping>({ value, onChange, er
             error={errors?.get(`${key}.${version.language}`) ?? errors?.get(key)} onChange={(content) => onChange(withContent(value, version.language, content))} />
         );
       })}
-      <p><Button icon="globe" variant="plain" onClick={addLanguage}>{t.addLanguage}</Button></p>
+      <p><AddLanguageButton taken={languages} onAdd={(language) => onChange(withLanguage(value, language, defaultLanguage))} /></p>
     </div>
   );
 }

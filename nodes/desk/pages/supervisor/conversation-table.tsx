@@ -7,6 +7,7 @@ import type { Channel, ConversationState, Customer, OpenConversation, Session } 
 import { PAGE_SIZE, Pager, usePaging } from '../contacts/paging.tsx';
 import { ChannelIcon } from '../conversations/channels.tsx';
 import { conversationRoute } from '../conversations/conversation-id.ts';
+import { describeState } from '../conversations/conversation-state.ts';
 import { customerName } from '../conversations/customer-name.ts';
 import { conversationStates, t } from '../conversations/messages.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -58,7 +59,7 @@ function OpenConversations({ queue, agent }: Scope): VNode {
   const columns: Column<OpenConversation>[] = [
     { title: t.customer, render: ({ live, customer }) => live && <ConversationLink id={live.id} channel={live.channel} customer={customer} /> },
     { title: t.subject, render: ({ subject }) => <Subject subject={subject} /> },
-    { title: common.status, render: ({ live }) => live && conversationStates[live.state] },
+    { title: common.status, render: ({ live }) => live && describeState(live, names) },
     { title: common.elapsed, render: ({ live }) => <Timer sinceMs={live?.since_ms} />, numeric: true },
     { title: t.unansweredFor, render: ({ live }) => <Timer sinceMs={live?.unanswered_since_ms} />, numeric: true },
     { title: common.queue, render: ({ live }) => <QueueLink name={live?.queue ?? ''} /> },

@@ -4,6 +4,7 @@ import { useMemo } from 'preact/hooks';
 import { can, hasScope, rpc } from '../api/client.ts';
 import { hasPlanning } from '../api/cluster-version.ts';
 import { ALL_QUEUES, type LiveQuery } from '../api/live-view.ts';
+import type { SwitchInfo } from '../api/types.ts';
 import { t as conversationTexts } from '../conversations/messages.ts';
 import { Deviations } from '../planning/deviations.tsx';
 import { t as shiftTexts } from '../planning/shift-messages.ts';
@@ -11,7 +12,7 @@ import { useApp } from '../shell/app-context.ts';
 import { useView } from '../shell/live-views.ts';
 import { routeTo, useRoute } from '../shell/router.ts';
 import { formatNumber } from '../ui/format.ts';
-import { useQuery, useRefresh } from '../ui/hooks.ts';
+import { useQuery, useRefresh, type Query } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
 import { AgentTable } from './agent-table.tsx';
@@ -25,6 +26,8 @@ import { t as supervisorTexts } from './messages.ts';
 import { t } from './overview-messages.ts';
 import { QueueTable } from './queue-table.tsx';
 import { t as staffingTexts } from './staffing-messages.ts';
+import { t as switchTexts } from './switch-messages.ts';
+import { Switches } from './switches.tsx';
 import { TemporaryChanges, useTemporaryChanges } from './temporary-changes.tsx';
 import { VoicemailTable, voicemailQuery } from './voicemail-table.tsx';
 
@@ -46,12 +49,13 @@ interface TabsProps {
   recent: LastHalfHour | undefined | null;
 }
 
-export function OverviewTabs({ filter, recent }: TabsProps): VNode {
+export function OverviewTabs({ filter, recent, switches }: TabsProps & { switches: Query<SwitchInfo[]> }): VNode {
   const [{ session }, alerts, { query }] = [useApp(), useAlerts(), useRoute()];
   const schedules = useSchedules();
   const deviationCount = useDeviationCount();
   const changeCount = useTemporaryChanges({}).length;
-  const closedCount = schedules.data?.filter((schedule) => schedule.closed_until_ms > 0).length;
+  const [allSchedules, allSwitches] = [schedules.data ?? [], switches.data ?? []];
+  const overrideCount = allSchedules.filter((schedule) => schedule.closed_until_ms > 0).length + allSwitches.filter(({ on }) => on).length;
 
   // The same elements are not rendered again, so the polls of the badges cannot move a row whose menu is open.
   const tables = useMemo(() => ({
@@ -72,7 +76,12 @@ export function OverviewTabs({ filter, recent }: TabsProps): VNode {
       && { id: 'voicemail', title: supervisorTexts.voicemail, badge: <LiveCount viewId="voicemail-count" query={voicemailQuery(filter)} />, panel: tables.voicemail },
     deviationCount !== undefined && { id: 'adherence', title: shiftTexts.outOfAdherence, badge: <Count count={deviationCount} isWarning />, panel: <Deviations search={filter.search} /> },
     changeCount > 0 && { id: 'changes', title: staffingTexts.temporaryChanges, badge: <Count count={changeCount} />, panel: <TemporaryChanges /> },
-    Boolean(schedules.data?.length) && { id: 'hours', title: supervisorTexts.businessHours, badge: <Count count={closedCount} isWarning />, panel: <BusinessHours schedules={schedules} /> },
+    allSchedules.length + allSwitches.length > 0 && {
+      id: 'hours',
+      title: !allSwitches.length ? supervisorTexts.businessHours : allSchedules.length ? switchTexts.hoursAndSwitches : switchTexts.switches,
+      badge: <Count count={overrideCount} isWarning />,
+      panel: <><Switches switches={switches} />{allSchedules.length > 0 && <BusinessHours schedules={schedules} />}</>,
+    },
   ];
   const tabs = offered.filter((tab) => tab !== false);
   const current = tabs.find(({ id }) => id === query.get('tab')) ?? overview;

@@ -22,6 +22,7 @@ import { OtherQueueAlerts } from './other-queue-alerts.tsx';
 import { OverviewTabs } from './overview-tabs.tsx';
 import { QueuePage } from './queue-page.tsx';
 import { Summary } from './summary.tsx';
+import { ActiveSwitches, useSwitches } from './switches.tsx';
 import { Trend } from './trend.tsx';
 
 const ConversationPages = lazy(() => import('./conversation-pages.tsx'));
@@ -43,6 +44,7 @@ function Overview(): VNode {
   const onlyAlerts = alerts.isEnabled && query.get('show') === 'alerts';
   const filter = useMemo(() => ({ search: settledSearch, onlyAlerts }), [settledSearch, onlyAlerts]);
   const recent = useLastHalfHour();
+  const switches = useSwitches();
   return (
     <div class="page supervisor-page supervisor-overview">
       <header class="page-header">
@@ -57,12 +59,13 @@ function Overview(): VNode {
         <AlertSettingsButton />
         {can(session, 'Desk/SetNotice') && <Button icon="talk" onClick={sendBroadcast}>{t.broadcast}</Button>}
       </header>
+      <ActiveSwitches switches={switches} />
       <div class="supervisor-urgent"><EmergencyCalls /><OtherQueueAlerts /></div>
       <div class="supervisor-band">
         <Summary recent={recent} />
         {can(session, 'Admin/GetStats') && <Trend />}
       </div>
-      <OverviewTabs filter={filter} recent={recent ? recent.data : null} />
+      <OverviewTabs filter={filter} recent={recent ? recent.data : null} switches={switches} />
     </div>
   );
 }
