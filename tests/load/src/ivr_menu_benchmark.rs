@@ -67,8 +67,23 @@ steps:
     keys: { 1: { jump: chosen } }
   - { label: chosen, queue: load }
 ";
-const NUMBERS: [(&str, &str); 3] =
-    [(DTMF_FLOW_DID, "keys"), (MENU_FLOW_DID, "menu"), (THREE_STEP_FLOW_DID, "steps")];
+/// The flow `computed` tests each of these four times. None holds, so the call runs all of them.
+const CONDITIONS: [&str; 5] = [
+    "caller in tables.customers",
+    "tables.customers[number].limit < now.minute",
+    "queues.load.waiting > 100000 || queues.load.logged_in == 0",
+    "caller.startsWith('+1') && now.hour >= 17",
+    "has(vars.tier) && vars.tier == 'gold'",
+];
+const NUMBERS: [(&str, &str); 5] = [
+    (DTMF_FLOW_DID, "keys"),
+    (MENU_FLOW_DID, "menu"),
+    (THREE_STEP_FLOW_DID, "steps"),
+    (PLAIN_FLOW_DID, "plain"),
+    (COMPUTED_FLOW_DID, "computed"),
+];
+const PLAIN_FLOW_DID: &str = "5004";
+const COMPUTED_FLOW_DID: &str = "5005";
 const DTMF_FLOW_DID: &str = "5001";
 const MENU_FLOW_DID: &str = "5002";
 const THREE_STEP_FLOW_DID: &str = "5003";
@@ -103,7 +118,7 @@ fn start_cluster(
         LoadTestCluster::with_gateways(options, CallAnswerTiming::OnEntry, agents, gateways)?;
     let folder = cluster.directory().join("menus");
     fs::create_dir_all(&folder)?;
-    let mut yaml = FLOWS.to_owned();
+    let mut yaml = FLOWS.to_owned() + &expression_documents();
     for (name, hz, ms) in PROMPTS {
         test_tones::write_wav(&folder.join(format!("{name}.wav")), hz, ms)?;
         yaml += &format!("---\nkind: Prompt\nname: {name}\nfile: {name}.wav\n");
@@ -124,6 +139,22 @@ fn start_cluster(
     }
     std::thread::sleep(SETTLE);
     Ok((cluster, agents_port))
+}
+
+/// Returns a table of 10,000 rows, a flow with 20 expressions, and one without any.
+fn expression_documents() -> String {
+    let rows: Vec<String> = (1..=10_000).map(|key| format!("'{key}': {{ limit: 100 }}")).collect();
+    let steps =
+        CONDITIONS.map(|it| format!("{{ when: {{ expr: \"{it}\" }}, hang-up: true }}, ")).concat();
+    [
+        format!("--- {{ kind: Table, name: customers, rows: {{ {} }} }}\n", rows.join(", ")),
+        format!(
+            "--- {{ kind: Flow, name: computed, steps: [{}{{ queue: load }}] }}\n",
+            steps.repeat(4)
+        ),
+        "--- { kind: Flow, name: plain, steps: [{ queue: load }] }\n".to_owned(),
+    ]
+    .concat()
 }
 
 fn ms(times: &[Duration]) -> Value {
@@ -299,6 +330,20 @@ pub(super) fn menu_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
 /// Compares the CPU cost of a call through three IVR steps with that of a call routed directly to
 /// an agent.
 pub(super) fn flow_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
+    compare_calls(options, QUEUE_DID, (THREE_STEP_FLOW_DID, Some(DIGIT_DELAY)))
+}
+
+/// Compares the CPU cost of a call through 20 expressions with that of a call through none.
+pub(super) fn expression_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
+    compare_calls(options, PLAIN_FLOW_DID, (COMPUTED_FLOW_DID, None))
+}
+
+/// The second number's callers may press a key after a delay.
+fn compare_calls(
+    options: &LoadTestOptions,
+    straight: &'static str,
+    (steps, press): (&'static str, Option<Duration>),
+) -> anyhow::Result<Value> {
     let (cluster, agents_port) = start_cluster(options, AGENTS, 1)?;
     let dir = tempfile::Builder::new().prefix("cb-sipp-").tempdir_in("/tmp")?;
     let agents = SippLoadGenerator::agents(dir.path(), agents_port)?;
@@ -328,8 +373,7 @@ pub(super) fn flow_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
         Ok(cpu_delta(&used, &cpu(&cluster.processes)?).values().sum::<f64>() * 1_000.0
             / f64::from(count))
     };
-    let (direct, through) =
-        (|| calls(QUEUE_DID, None), || calls(THREE_STEP_FLOW_DID, Some(DIGIT_DELAY)));
+    let (direct, through) = (|| calls(straight, None), || calls(steps, press));
     // Direct routing and the IVR flow each run once unmeasured to warm up the cluster.
     direct()?;
     through()?;

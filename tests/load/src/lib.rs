@@ -171,6 +171,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("again", &ivr_menu_benchmark::failover_replay)?;
     scenario("crowd", &ivr_menu_benchmark::menu_cpu)?;
     scenario("steps", &ivr_menu_benchmark::flow_cpu)?;
+    scenario("expressions", &ivr_menu_benchmark::expression_cpu)?;
     scenario("apply", &ivr_apply_benchmark::apply)?;
     scenario("first-page", &real_browsers::first_page)?;
     scenario("logins", &login_benchmark::run)?;

@@ -102,6 +102,7 @@ pub(crate) fn configure(
         .replace("$MOBILE", FORWARDING_MOBILE);
     apply(cluster, &forwarding)?;
 
+    apply(cluster, include_str!("../../config/computed-routing.yaml"))?;
     apply(cluster, include_str!("../../config/support-team.yaml"))?;
     let password = fs::File::open(format!("{SCRATCH}/secret"))?.into();
     cluster.cordctl_with_input(&format!("agent set-password {VANISHING_AGENT}"), password)?;
