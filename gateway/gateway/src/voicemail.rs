@@ -42,8 +42,9 @@ const BYTES_PER_MS: usize = 16;
 /// Milliseconds of voicemail audio per uploaded chunk. If the gateway crashes during a recording,
 /// at most this much audio is lost.
 const UPLOAD_CHUNK_MS: usize = 500;
-/// Audio that is retained before the first and after the last speech, in samples (300 ms).
-const MARGIN_SAMPLES: usize = 300 * BYTES_PER_MS / 2;
+/// Audio that is retained before the first and after the last speech, in samples (400 ms). It holds a
+/// last syllable that is too quiet to count as speech.
+const MARGIN_SAMPLES: usize = 400 * BYTES_PER_MS / 2;
 /// Time that the nodes have to store a recording after it has ended.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(20);
 /// Delay before an upload is retried on the next node.
@@ -470,7 +471,7 @@ mod tests {
             record_chunks([vec![loud.clone(); 50], vec![quiet.clone(); 40]].concat(), false).await;
         assert_eq!(
             (reason, sent.len(), stored),
-            (RecordingEnd::Silence, 90 * 320, (50 + 15) * 160),
+            (RecordingEnd::Silence, 90 * 320, (50 + 20) * 160),
             "a short trailing silence is retained"
         );
         let (reason, sent, stored) = record_chunks(vec![loud.clone(); 200], false).await;
@@ -479,7 +480,7 @@ mod tests {
         assert_eq!((reason, stored), (RecordingEnd::Ordered, 60 * 160));
         let (_, _, stored) =
             record_chunks([vec![quiet.clone(); 45], vec![loud; 60]].concat(), true).await;
-        assert_eq!(stored, (15 + 60) * 160, "a long leading silence is removed");
+        assert_eq!(stored, (20 + 60) * 160, "a long leading silence is removed");
         let (reason, _, stored) = record_chunks(vec![Vec::new(), quiet], false).await;
         assert_eq!(
             (reason, stored),

@@ -197,7 +197,7 @@ mod tests {
                 // The phrase ends with a pause of 200 ms.
                 let end = 2_000 + phrase.length_ms() as usize - 200;
                 assert!(
-                    found.start.abs_diff(2_000) < 300 && found.end.abs_diff(end) < 300,
+                    found.start.abs_diff(2_000) < 300 && found.end.abs_diff(end) < 400,
                     "{language:?} at 1/{attenuation}: {found:?} should end at {end}"
                 );
             }

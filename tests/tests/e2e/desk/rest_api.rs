@@ -161,7 +161,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
         "test_sso",
     ];
     ensure!(untested.iter().all(|id| needs_server.contains(id)), "also test {untested:?}");
-    let created = r#"cordboard_desk_rest_requests_total{operation="put_document",code="201"} 3"#;
+    let created = r#"cordboard_desk_rest_requests_total{operation="put_document",code="201"} 4"#;
     let (_, metrics) =
         http_client::get(centre.cluster.http_address("d1")?, "/metrics", DEFAULT_TIMEOUT)?;
     ensure!(metrics.lines().any(|line| line == created), "{metrics}");

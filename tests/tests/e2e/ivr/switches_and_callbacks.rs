@@ -94,7 +94,7 @@ fn switch_sends_a_caller_to_a_sentence_and_a_voicemail_that_an_agent_is_offered(
         api.reply(&work, "1", "Hello")
             .is_err_and(|it| it.to_string().contains("call the customer"))
     );
-    cluster.query_until(&["voicemail", "list", "--all"], |it| it[0]["state"] == "done")?;
+    cluster.query_until(&["voicemail", "list"], |it| it[0]["state"] == "done")?;
 
     cluster.query(&["switch", "off", "evacuation"])?;
     cluster.query(&["schedule", "close", "office", "--until", "+1h"])?;
