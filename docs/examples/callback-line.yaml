@@ -18,5 +18,6 @@ steps:
     keep: phone
     digits: 10
     otherwise: { voicemail: { queue: reports } }
+  - say: callback-taken
   - callback: { queue: reports, number: { expr: vars.phone, allow: "+1*" } }
     otherwise: { voicemail: { queue: reports } }

@@ -4,6 +4,7 @@
 //! expression therefore takes time in proportion to its length, and has the same result on every
 //! replica. `tests/golden.txt` records those results, and changing one needs a new cluster version.
 
+mod constants;
 mod evaluation;
 mod facts;
 mod type_check;
@@ -53,6 +54,8 @@ pub struct Reads {
     pub has_queues: bool,
     /// The names of switches.
     pub switches: Vec<String>,
+    /// The questions of a chat's form.
+    pub questions: Vec<String>,
     /// True if it reads what a customer has written.
     pub has_message: bool,
 }
@@ -98,7 +101,9 @@ impl Expression {
         }
         let parser = PrattParser::new().max_recursion_depth(DEPTH_MAX).error_recovery_limit(1);
         let tree = parser.parse(source).map_err(|errors| match errors.errors.first() {
-            Some(error) => Error(format!("{}, at column {}", error.msg, error.pos.1)),
+            Some(error) => {
+                Error(format!("{}, at column {}{}", error.msg, error.pos.1, syntax_hint(source)))
+            }
             None => Error("the expression is not valid CEL".to_owned()),
         })?;
 
@@ -153,6 +158,19 @@ impl Expression {
     pub fn evaluate(&self, facts: &dyn Facts) -> Result<Value, Error> {
         evaluation::evaluate(&self.tree, facts)
     }
+}
+
+/// Names the CEL operator for one of another language in a source that could not be parsed.
+fn syntax_hint(source: &str) -> &'static str {
+    let hint = |word: &str| match word.to_ascii_lowercase().as_str() {
+        "=" => Some("; compare with =="),
+        "and" => Some("; write && for and"),
+        "or" => Some("; write || for or"),
+        "not" => Some("; write ! for not"),
+        _ => None,
+    };
+    let outside_quotes = source.split(['\'', '"']).step_by(2);
+    outside_quotes.flat_map(str::split_whitespace).find_map(hint).unwrap_or_default()
 }
 
 impl Value {

@@ -11,7 +11,7 @@ use crate::facts::{
     CALL_FIELDS, Fields, MESSAGE_FIELDS, QUEUE_FIELDS, SCHEDULE_FIELDS, TIME_FIELDS, call_field,
     read_field,
 };
-use crate::{CallField, Error, Purpose, Reads, Value};
+use crate::{CallField, Error, Purpose, Reads, Value, constants};
 
 /// Each function's name, whether it is called on its first argument, its parameters and its result.
 /// No result is much longer than the arguments.
@@ -187,6 +187,9 @@ impl<'t> Checker<'_, 't> {
                 self.reads.has_message = true;
                 Ok(if name == "form" { Type::Form } else { Type::Message })
             }
+            _ if self.source.contains(&format!("-{name}")) => fail(format!(
+                "{name} is unknown; write a name with a hyphen in brackets, as in vars['a-{name}']"
+            )),
             _ => {
                 let fields = CALL_FIELDS.map(|(name, _)| name).join(", ");
                 fail(format!(
@@ -210,6 +213,7 @@ impl<'t> Checker<'_, 't> {
                 reads.has_queues = true;
                 Ok(Type::Queue)
             }
+            (_, Some("")) => fail("the name in the brackets is empty"),
             (_, None) => fail("only a row's key and a queue's name can be computed"),
 
             (Type::Variables, Some(name)) => {
@@ -228,7 +232,10 @@ impl<'t> Checker<'_, 't> {
                 reads.switches.push(name.to_owned());
                 Ok(Type::Scalar(Scalar::Boolean))
             }
-            (Type::Form, Some(_)) => Ok(Type::Scalar(Scalar::Text)),
+            (Type::Form, Some(name)) => {
+                reads.questions.push(name.to_owned());
+                Ok(Type::Scalar(Scalar::Text))
+            }
             (Type::Message, Some(name)) => field_type("message", MESSAGE_FIELDS, name),
             (Type::Row(None), Some(_)) => Ok(Type::Scalar(Scalar::Unknown)),
             (Type::Row(Some(table)), Some(name)) => column_type(table, name),
@@ -258,6 +265,7 @@ impl<'t> Checker<'_, 't> {
 
     fn call(&mut self, call: &CallExpr) -> Result<Type<'t>, Error> {
         let name = call.func_name.as_str();
+        constants::check_comparison(call)?;
         match (name, call.target.as_deref(), call.args.as_slice()) {
             (operators::INDEX, None, [parent, key]) => {
                 let parent = self.type_of(parent)?;

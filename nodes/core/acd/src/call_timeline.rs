@@ -48,7 +48,9 @@ pub(crate) fn end_timeline(cx: &mut Context, key: CallKey, outcome: CallOutcome)
     // A wait that the call has taken over from a callback, or has spent on hold, is not its own.
     if figures::counts_contact(cx, cx.calls[key].arrived_at) {
         let call = &mut cx.calls[key];
-        call.waited_ms = call.timeline.as_ref().map_or(call.waited_ms, |it| it.queued_ms());
+        let queued_ms = call.timeline.as_ref().map_or(call.waited_ms, |it| it.queued_ms());
+        // Nor is the time before a scheduled callback was due, which only the timeline contains.
+        call.waited_ms = if call.called_back { queued_ms.min(call.waited_ms) } else { queued_ms };
     }
 }
 

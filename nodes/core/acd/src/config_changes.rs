@@ -196,6 +196,10 @@ fn apply_config_change(cx: &mut Context<Parts>, change: &ConfigChange) {
     if Feature::AgentCalls.is_enabled(cx.cluster_version) {
         affected_queues.iter().for_each(|key| queues::defer_callbacks(cx, *key));
     }
+    // New hours may open a queue sooner than its callbacks expect.
+    if queues::has_scheduled_callbacks(cx) {
+        affected_queues.iter().for_each(|key| queues::resume_callbacks(cx, *key));
+    }
     affected_queues.into_iter().for_each(|key| cx.router.schedule_queue_review(key));
 }
 

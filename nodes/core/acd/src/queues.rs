@@ -36,7 +36,8 @@ pub(crate) use callbacks::{
 pub(crate) use expression_facts::evaluate;
 pub(crate) use manual_closing::{close_by_code, close_queue, close_schedule};
 pub(crate) use opening_hours::{
-    defer_callbacks, expire_queue, reapply_opening_hours, set_queue_timer, update_open_state,
+    defer_callbacks, expire_queue, reapply_opening_hours, resume_callbacks, set_queue_timer,
+    update_open_state,
 };
 pub(crate) use queue_announcements::{play_due_announcements, update_caller_audio};
 pub(crate) use routing_actions::{

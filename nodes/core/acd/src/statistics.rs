@@ -114,6 +114,9 @@ pub(crate) fn count_unqueued_end(cx: &mut Context, key: CallKey, outcome: CallOu
 /// Returns the time from which a call's wait in a queue counts. A call keeps that time when it
 /// overflows to another queue, but a conversation is not part of any wait.
 pub(crate) fn waiting_since(cx: &Context, call: &Call, joined_at: Timestamp) -> Timestamp {
+    if call.queue_entry().is_some_and(|entry| entry.is_scheduled()) {
+        return cx.now;
+    }
     match call.parts.last().filter(|_| Feature::QueueVisits.is_enabled(cx.cluster_version)) {
         Some(part) => joined_at.max(part.until_ms),
         None => joined_at,

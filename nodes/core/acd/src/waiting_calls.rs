@@ -111,7 +111,11 @@ fn begin_wait_of_callback(cx: &mut Context, key: CallKey) {
         cx.router.dequeue(key);
         let entry = cx.calls.dequeued_entry_mut(key, &cx.router);
         entry.item.joined_at = cx.now;
-        entry.callback.iter_mut().for_each(|request| request.scheduled_for = None);
+        let expiry_ms = cx.router[entry.queue].policy.callback().map(|policy| policy.expiry_ms);
+        if let Some(request) = &mut entry.callback {
+            request.scheduled_for = None;
+            request.expires = expiry_ms.map_or(request.expires, |ms| cx.now.saturating_add(ms));
+        }
     }
 }
 
@@ -128,8 +132,13 @@ fn defer_callback_if_closed(cx: &mut Context, key: CallKey) {
     if queue.is_open_at(now) {
         return;
     }
-    let opens = queue.next_opening(now).unwrap_or(request.expires);
+    let opening = queue.next_opening(now);
+    let opens = opening.unwrap_or(request.expires);
     if let Some(request) = cx.calls.callback_mut(key) {
+        // A scheduled callback cannot expire before its wait has begun.
+        if opening.is_some() && request.scheduled_for.is_some() {
+            request.expires = request.expires.max(opens.saturating_add(1_000));
+        }
         request.deferred_until = Some(opens.min(request.expires));
     }
 }

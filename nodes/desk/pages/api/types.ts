@@ -2336,6 +2336,8 @@ export interface DeskCall {
   notes: DeskNote[];
   can_record: boolean;
   campaign?: CampaignCard;
+  callback_number: string;
+  callback_due_ms: number;
 }
 
 export interface DeskNote {
@@ -6401,6 +6403,7 @@ export interface TestFlowReply {
   current_step?: StepRecord;
   variables: CallVariable[];
   accepts_speech: boolean;
+  notices: string[];
 }
 
 export interface TestFlowRequest {
@@ -6410,6 +6413,7 @@ export interface TestFlowRequest {
   at: string;
   inputs: FlowTestInput[];
   forwarded_from: string;
+  number: string;
 }
 
 export type TestSsoRequest = { [key: string]: never };

@@ -61,7 +61,7 @@ export class MessageLog {
     const locale = navigator.languages.find((tag) => languageOf(tag) === this.language) ?? this.language;
     const time = sent.toLocaleString(locale, { dateStyle: isToday ? undefined : 'medium', timeStyle: 'short' });
     const isAgent = kind === 'agent';
-    return row(kind, [...isAgent ? withLinks(text) : [text], ...files], `${isAgent ? agent || texts.agent : texts.you} · ${time}`);
+    return row(kind, [...isAgent ? withLinks(text) : [text], ...files], isAgent && !agent ? time : `${isAgent ? agent : texts.you} · ${time}`);
   }
 
   private outgoingRow({ state, text, fileName }: Outgoing): HTMLElement {

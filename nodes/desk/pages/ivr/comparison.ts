@@ -33,7 +33,9 @@ function formatRead({ source, variable }: Comparison): string {
 }
 
 export function formatComparison(comparison: Comparison): string {
-  const [{ operator, value }, read] = [comparison, formatRead(comparison)];
+  const [{ operator }, read] = [comparison, formatRead(comparison)];
+  // The cluster has addresses in lower case.
+  const value = comparison.source === 'message.from' ? comparison.value.toLowerCase() : comparison.value;
   if (isNumeric(comparison)) return `double(${read}) ${operator} ${/^[\d.-]*/.exec(value.replace(',', '.'))?.[0] ?? ''}`;
   if (operator === '==' || operator === '!=') return `${read} ${operator} ${quote(value)}`;
   const sought = operator === 'lowerAscii().contains' ? value.replace(/[A-Z]/g, (letter) => letter.toLowerCase()) : value;

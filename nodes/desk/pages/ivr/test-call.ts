@@ -14,7 +14,7 @@ const LOADING_REQUESTS_MAX = 15;
 export type TestInput = Request<FlowTestInput>;
 
 /** `at` is a date and time in the contact centre's time zone, or empty for now. */
-type CallSettings = Pick<TestFlowRequest, 'caller' | 'forwarded_from' | 'at'>;
+type CallSettings = Pick<TestFlowRequest, 'caller' | 'number' | 'forwarded_from' | 'at'>;
 
 interface Result {
   /** The documents that were tested. Any change to them ends the call. */

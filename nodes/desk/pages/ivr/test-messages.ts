@@ -11,6 +11,7 @@ export const t = defineMessages({
   ],
   callerId: ['Caller ID', 'Rufnummer des Anrufers', 'Номер абонента', 'ID de llamante'],
   anonymous: ['Anonymous', 'Anonym', 'Скрыт', 'Anónimo'],
+  dialled: ['Dialled number', 'Gewählte Rufnummer', 'Набранный номер', 'Número marcado'],
   forwardedFrom: ['Forwarded from', 'Weitergeleitet von', 'Переадресован с номера', 'Desviada desde'],
   notForwarded: ['Not forwarded', 'Nicht weitergeleitet', 'Без переадресации', 'Sin desvío'],
   time: ['Date and time', 'Datum und Uhrzeit', 'Дата и время', 'Fecha y hora'],

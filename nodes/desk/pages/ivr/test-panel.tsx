@@ -23,6 +23,9 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
   const editor = useFlowEditor();
   const { session } = useApp();
   const [caller, setCaller] = useState('');
+  const attached = editor.list('Number').filter((other) => asMapping(other['route'])['flow'] === editor.flow.name);
+  const [typedNumber, setNumber] = useState<string>();
+  const number = typedNumber ?? attached[0]?.name ?? '';
   const [forwardedFrom, setForwardedFrom] = useState('');
   const [at, setAt] = useState('');
   const [playsAudio, setPlaysAudio] = useState(true);
@@ -40,10 +43,11 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
       <h2>{t.title}</h2>
       <form class="stack" onSubmit={(event) => {
         event.preventDefault();
-        call.start({ caller: caller.trim(), forwarded_from: forwardedFrom.trim(), at });
+        call.start({ caller: caller.trim(), number: number.replace(/[\s()/-]/g, ''), forwarded_from: forwardedFrom.trim(), at });
       }}>
         <div class="ivr-branch-fields" hidden={Boolean(reply?.awaits)}>
           <TextField label={t.callerId} type="tel" maxLength={32} placeholder={t.anonymous} value={caller} onChange={setCaller} />
+          <TextField label={t.dialled} type="tel" maxLength={32} value={number} onChange={setNumber} />
           <TextField label={t.forwardedFrom} type="tel" maxLength={32} placeholder={t.notForwarded} value={forwardedFrom} onChange={setForwardedFrom} />
           <TextField label={t.time} help={t.timeHelp(session.zone || 'UTC')} type="datetime-local" value={at} onChange={setAt} />
         </div>
@@ -63,6 +67,8 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
             {event.kind === 'speech' && <MatchExplanation event={event} later={reply.events.slice(index + 1)} />}
           </Fragment>
         ))}
+        {/* A desk server of the previous release sends no notices. */}
+        {(reply as Partial<TestFlowReply> | undefined)?.notices?.map((notice) => <p key={notice} class="warning-box">{notice}</p>)}
         {!reply && <p class="muted">{t.introduction}</p>}
         {reply && !reply.awaits && !['queued', 'ended'].includes(reply.events.at(-1)?.kind ?? '') && <p>{t.timeLimit}</p>}
       </div>

@@ -9,6 +9,7 @@ import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
+import { formatTimestamp } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
 import type { MenuItem } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
@@ -27,7 +28,13 @@ const DEFAULT_PRIORITY = 5;
 const sinceMs = (call: DeskCall): number => call.talks_since_ms || call.waits_since_ms || call.since_ms;
 const isDialled = (call: DeskCall): boolean => Boolean(call.campaign ?? placedBy(call));
 /** Returns the other party of a call: its caller, or the number that an agent or a campaign has dialled. */
-const partyOf = (call: DeskCall): string => isDialled(call) ? call.campaign?.name || call.number_title || call.number : call.caller_title || call.caller || t.unknownCaller;
+function partyOf(call: DeskCall): string {
+  if (isDialled(call)) return call.campaign?.name || call.number_title || call.number;
+  return (call.callback_number !== call.caller && call.callback_number) || call.caller_title || call.caller || t.unknownCaller;
+}
+
+const callbackState = ({ callback_due_ms }: DeskCall): string => callback_due_ms ? t.callbackAt(formatTimestamp(callback_due_ms)) : t.callbackWaiting;
+const isWaitingCallback = (call: DeskCall): boolean => call.callback && call.state === 'waiting';
 
 interface CallTableProps {
   filter: RowFilter;
@@ -48,12 +55,13 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
   const { session, live } = app;
   const queueOf = (call: DeskCall): string => queueTitle(session, call.queue);
   const agentOf = (call: DeskCall): string => placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent;
-  const stateOf = (call: DeskCall): string => (
+  const stateOf = (call: DeskCall): string => isWaitingCallback(call) ? callbackState(call) : (
     call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, isClickToCallRinging(call) ? 'offered' : call.state));
+  const elapsed = (call: DeskCall): VNode | false => !call.callback_due_ms && <Measured severity={alerts.callSeverity(call)}><Timer sinceMs={sinceMs(call)} /></Measured>;
   const columns: LiveColumn<DeskCall>[] = [
     { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
-    { title: common.elapsed, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={alerts.callSeverity(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
+    { title: common.elapsed, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: elapsed, numeric: true },
     { title: common.queue, order: 'VIEW_COLUMN_QUEUE', value: queueOf, render: (call) => <QueueLink name={call.queue} /> },
     { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf, render: (call) => <AgentLink name={agentOf(call)} title={live.titles.of(agentOf(call))} /> },
     { title: t.priority, order: 'VIEW_COLUMN_PRIORITY', value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
@@ -64,7 +72,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
       <RowMenu name={partyOf(call)} items={() => [
         ...monitorMenuItems(app, call),
         ...!canControl(session) || call.talks_since_ms || (call.campaign && call.state === 'calling') || isClickToCallRinging(call) ? [] : waitingCallItems(live, call),
-        canControl(session) && { label: t.hangUp, danger: true, onSelect: () => hangUp(call) },
+        canControl(session) && { label: isWaitingCallback(call) ? t.cancelCallback : t.hangUp, danger: true, onSelect: () => hangUp(call) },
       ]} />
     </>
   );
@@ -99,6 +107,7 @@ function waitingCallItems(live: LiveState, call: DeskCall): MenuItem[] {
 }
 
 async function hangUp(call: DeskCall): Promise<void> {
-  if (!await confirmAction({ title: `${t.hangUp}: ${partyOf(call)}`, action: t.hangUp, text: t.hangUpWarning, danger: true })) return;
+  const [action, text] = isWaitingCallback(call) ? [t.cancelCallback, t.cancelCallbackWarning] : [t.hangUp, t.hangUpWarning];
+  if (!await confirmAction({ title: `${action}: ${partyOf(call)}`, action, text, danger: true })) return;
   await withErrorToast(() => rpc('Admin/HangUpCall', { call: call.call }));
 }

@@ -34,7 +34,8 @@ pub struct ConnectionOptions {
     pub cluster_key: Option<PathBuf>,
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
     /// that `delete`, `contact`, `recording`, `legal-hold`, `transcript`, `campaign`, `do-not-call`, `sms`,
-    /// `conversation`, `forecast`, `shift`, `list`, `prompt`, `agent activity` and `token create` act only on the default tenant, `main`, and `forget` needs the
+    /// `conversation`, `forecast`, `shift`, `list`, `prompt`, `switch`, `table`, `flow export`,
+    /// `agent activity` and `token create` act only on the default tenant, `main`, and `forget` needs the
     /// flag if there are several tenants. The flag does not narrow `apply`, whose documents name their tenants, or the list
     /// of `audit`; use `audit search` for one tenant.
     #[arg(long, global = true, value_name = "NAME")]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use config::limits::{TABLE_COLUMNS_MAX, TABLE_ROWS_MAX};
 use serde::Serialize;
 
+use crate::phone_list::list_rows::format_date;
 use crate::spreadsheet_table::{CellKind, SpreadsheetCell, SpreadsheetRow};
 use crate::{FileContent, ImportFile, SpreadsheetTable};
 
@@ -67,6 +68,12 @@ impl LookupTable {
                 return Err(at(format!("a table can have up to {TABLE_ROWS_MAX} rows")));
             }
             self.rows.insert(key, cells);
+        }
+        if self.rows.is_empty() {
+            return Err((
+                header.number,
+                "there are no rows below the names of the columns".to_owned(),
+            ));
         }
         Ok(())
     }
@@ -148,9 +155,18 @@ fn read_cell(cell: SpreadsheetCell<'_>) -> Result<String, String> {
         (kind, _) if kind == CellKind::Rounded || has_exponent => {
             Err("the spreadsheet has rounded a long number; format its column as text, and enter it again".to_owned())
         }
+        // These compare with `now.date` and `now.time`.
+        (CellKind::Date, iso) => Ok(format_date(iso)),
+        (CellKind::Time, time) => Ok(format_time(time)),
         (_, "TRUE" | "FALSE") => Ok(text.to_lowercase()),
         _ => Ok(text),
     }
+}
+
+/// Writes `9:30:00` as `09:30`.
+fn format_time(time: &str) -> String {
+    let short = time.strip_suffix(":00").filter(|it| it.contains(':')).unwrap_or(time);
+    if short.find(':') == Some(1) { format!("0{short}") } else { short.to_owned() }
 }
 
 #[cfg(test)]
@@ -178,10 +194,23 @@ mod tests {
     }
 
     #[test]
+    fn dates_and_times_are_written_as_expressions_compare_them() {
+        for (kind, text, read) in [
+            (CellKind::Date, "1899-12-31T17:30:00", "17:30"),
+            (CellKind::Date, "2027-01-13T00:00:00", "2027-01-13"),
+            (CellKind::Time, "9:30:00", "09:30"),
+            (CellKind::Time, "17:00", "17:00"),
+        ] {
+            assert_eq!(read_cell(SpreadsheetCell { text, kind }).as_deref(), Ok(read));
+        }
+    }
+
+    #[test]
     fn doubtful_rows_are_refused_with_their_number() {
         for (csv, why) in [
             ("5000,north\n5001,south\n", "row 1: the first row must name the columns"),
             ("key,a\n1,x\n1,y\n", "row 3: row 2 has the same key"),
+            ("key,a\n", "row 1: there are no rows"),
             ("key,a\n,x\n", "row 2: the key in the first column is empty"),
             ("key,a,a\n1,x,y\n", "row 1: column 3 needs a name of its own"),
             ("key,a,\n1,x,y\n", "row 2: column 3 has a value but no name"),

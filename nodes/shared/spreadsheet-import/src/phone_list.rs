@@ -9,7 +9,7 @@ mod csv_stream;
 mod list_columns;
 mod list_headers;
 mod list_preview;
-mod list_rows;
+pub(crate) mod list_rows;
 mod number_cells;
 mod opted_out_numbers;
 mod row_source;

@@ -114,6 +114,14 @@ fn switch_sends_a_caller_to_a_sentence_and_a_voicemail_that_an_agent_is_offered(
     );
     let explained =
         cluster.query(&["call", "explain", callback["call"].as_str().unwrap_or_default()])?;
-    ensure!(explained["waiting_reason"] == "the callback is due in 120 min", "{explained:#}");
+    ensure!(
+        explained["waiting_reason"] == "the callback to +4930555124 is due in 120 min",
+        "{explained:#}"
+    );
+
+    let id = callback["call"].as_str().unwrap_or_default();
+    ensure!(api.request(&format!("DELETE /api/v1/calls/{id}/callback"), &json!({}))?.0 == 200);
+    let ended = api.get(&format!("/calls/{id}"))?;
+    ensure!(ended["record"]["waited_ms"] == 0, "its wait has not begun: {ended:#}");
     Ok(())
 }

@@ -26,9 +26,10 @@ pub(super) fn open(cx: &mut Context, update: &ConversationUpdate, route: Route, 
     let author = cx.active_agent_key(&update.agent).ok();
     let author = author.filter(|agent| queueing::can_take(cx, *agent, route.queue));
     let by = &update.agent;
+    let is_unanswered = update.number == 1 || by.is_empty();
 
     match (update.kind(), author) {
-        (Kind::CustomerMessage, _) if update.number == 1 && has_rules(cx, update, route.queue) => {
+        (Kind::CustomerMessage, _) if is_unanswered && has_rules(cx, update, route.queue) => {
             let key = route_by_rules(cx, update, route, at);
             contact_history::count_customer_message(cx, key);
         }
@@ -67,7 +68,7 @@ fn has_rules(cx: &Context, update: &ConversationUpdate, queue: QueueKey) -> bool
     !cx.router[queue].policy.document.join.is_empty() || flow_of(cx, update).is_some()
 }
 
-/// Opens a new conversation whose inbox has a flow, or whose queue has entry rules.
+/// Opens a conversation that no agent has answered, if its inbox has a flow or its queue has entry rules.
 fn route_by_rules(
     cx: &mut Context,
     update: &ConversationUpdate,
@@ -75,18 +76,14 @@ fn route_by_rules(
     at: Timestamp,
 ) -> ConversationKey {
     let mut row = new_row(cx, update, route, at);
-    (row.last_customer_message, row.unanswered_since, row.asked_at) = (1, Some(at), Some(at));
+    row.last_customer_message = update.number;
+    (row.unanswered_since, row.asked_at) = (Some(at), Some(at));
+    let cause = Cause::automatic(if update.number > 1 { "reopened" } else { "new" });
     if let Some(flow) = flow_of(cx, update) {
         flows::begin(cx, &mut row, flow);
         let key = cx.conversations.insert(row);
         transitions::set_timer(cx, key);
-        transitions::write_event(
-            cx,
-            key,
-            ConversationState::Unspecified,
-            Cause::automatic("new"),
-            None,
-        );
+        transitions::write_event(cx, key, ConversationState::Unspecified, cause, None);
         return key;
     }
 
@@ -96,13 +93,7 @@ fn route_by_rules(
     cx.conversations.contact_mut(key).is_after_hours = !cx.router[queue].open;
     queueing::begin_queue_visit(cx, key);
     queueing::restrict(cx, key, Restriction::None);
-    transitions::write_event(
-        cx,
-        key,
-        ConversationState::Unspecified,
-        Cause::automatic("new"),
-        None,
-    );
+    transitions::write_event(cx, key, ConversationState::Unspecified, cause, None);
     queue_rules::execute_action(cx, key, action);
     key
 }

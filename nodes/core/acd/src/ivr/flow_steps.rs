@@ -160,6 +160,13 @@ pub(super) fn execute_flow_action(cx: &mut Context<impl IvrHooks>, key: CallKey,
     cx.calls.disconnect_bot(key);
     cx.calls.end_speech_input(key);
     if !matches!(action, Action::Call(_) | Action::ReturnToFlow(_)) && detect_loop(cx, key) {
+        if Feature::StepFallbacks.is_enabled(cx.cluster_version) {
+            let notice = format!(
+                "flow {} was left, because it is in a loop",
+                cx.calls.execution_mut(key).flow
+            );
+            cx.calls.add_notices(key, [notice]);
+        }
         return end_flow(cx, key);
     }
     let action = match resolve_action(cx, key, action) {

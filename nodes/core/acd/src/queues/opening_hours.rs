@@ -65,7 +65,7 @@ pub(super) fn evict_if_closed(cx: &mut Context<impl CallHooks>, call: CallKey) {
 
 /// Resumes the callbacks that were postponed while the queue was closed, when the queue is
 /// reopened early. A callback that has already been attempted still waits for the retry delay.
-pub(super) fn resume_callbacks(cx: &mut Context, key: QueueKey) {
+pub(crate) fn resume_callbacks(cx: &mut Context, key: QueueKey) {
     let next_at =
         cx.router[key].policy.callback().map(|policy| cx.now.saturating_add(policy.retry_ms));
     let now = cx.now;

@@ -389,6 +389,9 @@ impl TenantView<'_> {
 
     fn call_info(&self, call: &Call) -> CallInfo {
         let waited_until = match &call.state {
+            CallState::Waiting if call.queue_entry().is_some_and(|it| it.is_scheduled()) => {
+                call.arrived_at
+            }
             CallState::Waiting
             | CallState::ExternalRouting { .. }
             | CallState::Offered(_)

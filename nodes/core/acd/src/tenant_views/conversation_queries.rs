@@ -184,8 +184,9 @@ fn live_conversation(cx: &Context, row: &OpenConversation) -> LiveConversation {
     let awaits_agent =
         matches!(row.state, RoutingState::Active { .. }) && row.unanswered_since.is_some();
     let disposition = row.disposition();
+    let is_in_flow = row.current_flow().is_some();
     let (returns_at, agent_on_call) = match row.state {
-        RoutingState::WaitingForCustomer { until } if row.is_owed() => (
+        RoutingState::WaitingForCustomer { until } if row.is_owed() && !is_in_flow => (
             Some(until).filter(|_| Feature::ConversationTurns.is_enabled(cx.cluster_version)),
             false,
         ),
@@ -210,7 +211,7 @@ fn live_conversation(cx: &Context, row: &OpenConversation) -> LiveConversation {
         agent: row.shown_agent().to_owned(),
         last_message: row.last_message,
         last_customer_message: row.last_customer_message,
-        unanswered_since_ms: row.unanswered_since.unwrap_or_default(),
+        unanswered_since_ms: row.unanswered_since.filter(|_| !is_in_flow).unwrap_or_default(),
         contact: row.contact_id(),
         started_ms: row.contact.started_at,
         priority: row.item.sort_key.priority.into(),

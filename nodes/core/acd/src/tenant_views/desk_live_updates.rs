@@ -313,6 +313,8 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
     let joined_at = call.active_queue_entry().map(|enqueued| enqueued.joined_at);
     let agent = current_party_name(cx, call);
     let waiting_agent = call.waiting_agent().map(|key| cx.router[key].name().clone());
+    let callback = call.active_queue_entry().and_then(|entry| entry.callback.as_deref());
+
     DeskCall {
         call: id_to_hex(call.id()),
         state: call_state_name(call).to_owned(),
@@ -336,6 +338,10 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
         agent: agent.to_string(),
         since_ms: call.arrived_at,
         waits_since_ms: joined_at.unwrap_or_default(),
+        callback_number: callback.map(|it| it.number.clone()).unwrap_or_default(),
+        callback_due_ms: callback
+            .and_then(|it| it.scheduled_for.and(it.deferred_until))
+            .unwrap_or_default(),
         alert_times: alert_times(cx, call),
         talks_since_ms: conversation.map_or(0, |conversation| conversation.since),
         priority: call.queue_entry().map_or(0, |enqueued| u32::from(enqueued.sort_key.priority)),

@@ -27,6 +27,8 @@ const STEPS_MAX: usize = 1_000;
 const MESSAGES_MAX: usize = 10;
 /// The most runs of one flow, after which a customer who goes round in menus gets an agent.
 const TURNS_MAX: u32 = 50;
+/// The last message that can start a flow which writes. Another system's automatic replies would restart it for ever.
+const RESTARTING_MESSAGE_MAX: u32 = 100;
 const VARIABLES_MAX: usize = 64;
 
 /// A flow that waits to be run.
@@ -34,6 +36,8 @@ const VARIABLES_MAX: usize = 64;
 pub struct DueFlow {
     /// The conversation's ID.
     pub conversation: u64,
+    /// The number of the message that has opened or reopened it.
+    pub first_message: u32,
     /// The number of the customer's last message.
     pub last_customer_message: u32,
 }
@@ -89,6 +93,7 @@ impl Tenant {
     pub fn due_text_flows(&self, limit: usize) -> Vec<DueFlow> {
         let due = |row: &OpenConversation| DueFlow {
             conversation: row.id,
+            first_message: row.contact.first_message,
             last_customer_message: row.last_customer_message,
         };
         self.cx.conversations.due_flows().take(limit).map(due).collect()
@@ -114,6 +119,7 @@ impl Tenant {
 
 impl<'a> Runner<'a> {
     fn run(&mut self) -> Outcome {
+        let may_be_echo = self.row.contact.first_message > RESTARTING_MESSAGE_MAX;
         for _ in 0..STEPS_MAX {
             if self.run.messages.len() >= MESSAGES_MAX || self.state.turn >= TURNS_MAX {
                 break;
@@ -125,6 +131,10 @@ impl<'a> Runner<'a> {
                 Some(step) => self.run_step(step).unwrap_or_else(|error| self.fail(step, &error)),
                 None => self.return_to_caller(),
             };
+            if may_be_echo && !self.run.messages.is_empty() {
+                self.run.messages.clear();
+                break;
+            }
             if let Some(outcome) = outcome {
                 return outcome;
             }

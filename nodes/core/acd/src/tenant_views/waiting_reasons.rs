@@ -12,9 +12,11 @@ impl TenantView<'_> {
         let router = &self.cx.router;
         let call = &self.cx.calls[self.cx.calls.find(id)?];
         let entry = call.active_queue_entry().filter(|_| call.state == CallState::Waiting)?;
-        if let Some(until) = entry.callback.as_ref().and_then(|it| it.deferred_until) {
+        if let Some(callback) = &entry.callback
+            && let Some(until) = callback.deferred_until
+        {
             let minutes = until.saturating_sub(self.now).div_ceil(60_000);
-            return Some(format!("the callback is due in {minutes} min"));
+            return Some(format!("the callback to {} is due in {minutes} min", callback.number));
         }
 
         let item = &entry.item;

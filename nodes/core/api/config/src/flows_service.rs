@@ -238,12 +238,12 @@ fn check_limits(request: &TestFlowRequest) -> Result<(), Status> {
         format!("a sentence can have at most {SENTENCE_CHARS_MAX} characters")
     } else if request.inputs.iter().any(|input| !input.say.is_empty() && !input.dtmf.is_empty()) {
         "an input cannot have both `dtmf` and `say`; send them as two inputs".to_owned()
-    } else if [&request.caller, &request.forwarded_from, &request.at]
+    } else if [&request.caller, &request.number, &request.forwarded_from, &request.at]
         .iter()
         .any(|text| text.len() > NAME_BYTES_MAX)
     {
         format!(
-            "the caller ID, the forwarding number and the time can each have at most {NAME_BYTES_MAX} bytes"
+            "the caller ID, the dialled and the forwarding number and the time can each have at most {NAME_BYTES_MAX} bytes"
         )
     } else {
         return Ok(());
@@ -279,7 +279,7 @@ fn simulate(
     matches: Matches,
     closures: ManualClosures,
 ) -> Result<(TestFlowReply, Vec<MatchSentencesRequest>), Status> {
-    let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from } = request;
+    let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from, number } = request;
     let tenant = author.tenant().unwrap_or_default();
     let plan = config::check_as(author, stored, cluster_version, &files);
     let plan = match plan.and_then(|plan| config::keep_within_units(stored, author.units(), plan)) {
@@ -299,7 +299,7 @@ fn simulate(
         let flow = store.find("Flow", tenant, flow);
         flow.is_some_and(|it| store.access_to(author.units(), it) < config::DocumentAccess::Read)
     };
-    let number = add_test_number(&mut documents, &flow)
+    let number = add_test_number(&mut documents, &flow, &number)
         .filter(|_| !is_hidden(&flow))
         .ok_or_else(|| Status::not_found("there is no IVR flow with this name"))?;
 
@@ -356,6 +356,7 @@ fn simulate(
         current_step,
         variables: walk.progress.variables,
         accepts_speech: walk.accepts_speech,
+        notices: walk.progress.notices,
     };
     Ok((reply, pending))
 }

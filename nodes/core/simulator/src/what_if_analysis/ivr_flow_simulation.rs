@@ -160,10 +160,11 @@ struct IvrFlowSimulator {
 }
 
 /// Adds a phone number that routes to an IVR flow, so that a test call has something to dial.
-/// Returns the number, or `None` if `documents` has no such flow.
-pub fn add_test_number(documents: &mut Vec<Document>, flow: &str) -> Option<String> {
+/// `number` may name it. Returns the number, or `None` if `documents` has no such flow.
+pub fn add_test_number(documents: &mut Vec<Document>, flow: &str, number: &str) -> Option<String> {
     documents.iter().find(|document| matches!(document, Document::Flow(it) if it.name == flow))?;
-    let name = TEST_NUMBER.to_owned();
+    let name = if number.is_empty() { TEST_NUMBER } else { number }.to_owned();
+    documents.retain(|document| !matches!(document, Document::Number(it) if it.name == name));
     let number = Number { name: name.clone(), flow: flow.to_owned(), ..Number::default() };
     documents.push(Document::Number(number));
     Some(name)

@@ -45,19 +45,25 @@ impl TenantHub {
     /// Returns true if any flow has advanced.
     async fn advance_flows(&self, due: Vec<DueFlow>) -> Result<bool, Status> {
         let tenant = self.node.tenant_by_number(self.tenant).await?;
-        let firsts = self.read_one_each(&tenant, due.iter().map(|it| (it.conversation, 1))).await?;
-        let later = due.iter().filter(|it| it.last_customer_message > 1);
-        let lasts = self
-            .read_one_each(&tenant, later.map(|it| (it.conversation, it.last_customer_message)))
-            .await?;
+        let read = |number_of: fn(&DueFlow) -> Option<u32>| {
+            let messages = due.iter().filter_map(|it| Some((it.conversation, number_of(it)?)));
+            self.read_one_each(&tenant, messages.collect())
+        };
+        let firsts = read(|it| Some(it.first_message)).await?;
+        let lasts =
+            read(|it| Some(it.last_customer_message).filter(|last| *last > it.first_message))
+                .await?;
+        // A reopened chat has the answers to its form in an earlier message.
+        let forms = read(|it| (it.first_message > 1).then_some(1)).await?;
 
         let input = |due: DueFlow| {
             let first = firsts.get(&due.conversation)?;
-            let last =
-                if due.last_customer_message > 1 { lasts.get(&due.conversation)? } else { first };
+            let is_answered = due.last_customer_message > due.first_message;
+            let last = if is_answered { lasts.get(&due.conversation)? } else { first };
+            let form = forms.get(&due.conversation).unwrap_or(first).messages.first();
             Some(TextFlowInput {
                 due,
-                first: facts(&tenant, first)?,
+                first: facts(&tenant, first, form.map_or(&[], |it| &it.notices))?,
                 last_text: cut(&last.messages.first()?.text),
             })
         };
@@ -86,14 +92,14 @@ impl TenantHub {
     async fn read_one_each(
         &self,
         tenant: &ConversationTenant,
-        messages: impl Iterator<Item = (u64, u32)>,
+        messages: Vec<(u64, u32)>,
     ) -> Result<HashMap<u64, Conversation>, Status> {
         let range = |(conversation, number): (u64, u32)| MessageRange {
             conversation,
-            after: number - 1,
+            after: number.saturating_sub(1),
             limit: 1,
         };
-        let ranges: Vec<MessageRange> = messages.map(range).collect();
+        let ranges: Vec<MessageRange> = messages.into_iter().map(range).collect();
         if ranges.is_empty() {
             return Ok(HashMap::new());
         }
@@ -138,15 +144,18 @@ impl TenantHub {
     }
 }
 
-fn facts(tenant: &ConversationTenant, conversation: &Conversation) -> Option<MessageFacts> {
+/// The answers to a chat's form are stored as `notices` of its first message.
+fn facts(
+    tenant: &ConversationTenant,
+    conversation: &Conversation,
+    notices: &[String],
+) -> Option<MessageFacts> {
     let message = conversation.messages.first()?;
     let customer = conversation.customer.clone().unwrap_or_default();
     let chat = tenant.inbox(&conversation.inbox).and_then(|it| it.chat.as_ref());
-    // The answers of a chat's form are stored as notices of its first message.
     let questions = chat.iter().flat_map(|it| &it.questions).map(String::as_str).chain(["Page"]);
     let answer = |question: &str| {
-        let answer =
-            message.notices.iter().find_map(|it| it.strip_prefix(question)?.strip_prefix(": "))?;
+        let answer = notices.iter().find_map(|it| it.strip_prefix(question)?.strip_prefix(": "))?;
         Some((question.to_owned(), answer.to_owned()))
     };
 

@@ -217,7 +217,7 @@ pub(crate) async fn run(
             let (store, tenant, is_number) = source.load("flow try", &name, cluster).await?;
             let mut documents =
                 simulation_config::for_shard(&config::effective_documents(&store, &tenant));
-            let number = if is_number { None } else { add_test_number(&mut documents, &name) };
+            let number = if is_number { None } else { add_test_number(&mut documents, &name, "") };
             let forwarded_from = forwarded_from.unwrap_or_default();
             let zone = Some(config::tenant_zone(&store, &tenant)).filter(|zone| !zone.is_empty());
             let at = at.map(|at| at.future_ms(zone.unwrap_or("UTC")));
@@ -393,7 +393,13 @@ impl From<IvrTraceEntry> for FlowEventView {
     fn from(entry: IvrTraceEntry) -> Self {
         let mut recognition = None;
         let (event, what) = match entry.event {
-            IvrTraceEvent::PromptsPlayed { parts, .. } => ("hears", parts.join(", ")),
+            IvrTraceEvent::PromptsPlayed { parts, .. } => {
+                let quoted = |part: &String| {
+                    part.strip_prefix("=say:")
+                        .map_or_else(|| part.clone(), |text| format!("\"{text}\""))
+                };
+                ("hears", parts.iter().map(quoted).collect::<Vec<_>>().join(", "))
+            }
             IvrTraceEvent::DigitsSent(keys) => ("presses", keys),
             IvrTraceEvent::Said { text, recognition: result } => {
                 recognition = result;

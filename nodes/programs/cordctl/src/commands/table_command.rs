@@ -58,6 +58,9 @@ pub(crate) async fn run(
     let request = GetDocumentsRequest { kind: "Table".to_owned(), name: String::new() };
     let tenant = cluster.tenant();
     let mut document = json!({ "kind": "Table", "name": name, "rows": table.rows });
+    if !tenant.is_empty() {
+        document["tenant"] = tenant.as_str().into();
+    }
     for stored in cluster.send(COMMAND, request, AdminClient::get_documents).await?.documents {
         let Some(Kind::Table(old)) = &stored.kind else { continue };
         if old.name != name || TenantName::new(&stored.tenant) != TenantName::new(&tenant) {

@@ -67,5 +67,6 @@ pub(super) fn describe_conversation_contact(record: &ConversationContactRecord) 
 
     let dispositions = record.dispositions.iter().filter(|it| !it.result.is_empty());
     lines.extend(dispositions.map(|it| format!("{} set the disposition: {}", it.agent, it.result)));
+    lines.extend(contact.notices.iter().cloned());
     lines
 }

@@ -11,7 +11,7 @@ use api_types::v1::{
 use super::{ivr_extension_checks::documents, pending_change::PendingConfigChange};
 use crate::limits;
 use crate::model::{
-    document_references::{conditions_of, expressions_of},
+    document_references::{conditions_of, expressions_of, references},
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, field_error},
 };
@@ -50,10 +50,12 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
             Some(Kind::Flow(flow)) => {
                 warnings.extend(placeholder_warnings(parsed, flow));
                 warnings.extend(voicemail_warnings(parsed, flow));
+                warnings.extend(silent_callback_warning(parsed, flow));
+                warnings.extend(else_warning(&change.after, parsed, flow));
                 for (index, step) in flow.steps.iter().enumerate() {
                     let mut texts = step.speech_parts().iter().flat_map(|part| &part.text);
                     let field = format!("steps[{index}]");
-                    warnings.extend(texts.find_map(|it| ssml_warning(parsed, &field, &it.text)));
+                    warnings.extend(texts.find_map(|it| text_warning(parsed, &field, &it.text)));
                 }
             }
             Some(Kind::Prompt(prompt)) => {
@@ -174,6 +176,53 @@ fn markup_warning(parsed: &ParsedDocument, text: &str) -> Option<DocumentError> 
     let message = format!("{{{name}}} is not replaced in a prompt's text");
     let allowed = format!("a step such as say: {{ text: \"Hello, {{{name}}}.\" }}");
     Some(field_error(parsed, "text", message, allowed))
+}
+
+fn text_warning(parsed: &ParsedDocument, field: &str, text: &str) -> Option<DocumentError> {
+    let message = "callers may hear the outer braces of {{NAME}}";
+    let doubled = text.contains("{{").then(|| field_error(parsed, field, message, "{NAME}"));
+    doubled.or_else(|| ssml_warning(parsed, field, text))
+}
+
+fn silent_callback_warning(parsed: &ParsedDocument, flow: &Flow) -> Option<DocumentError> {
+    let is_silent = |index: &usize| {
+        let previous = index.checked_sub(1).and_then(|it| flow.steps[it].kind.as_ref());
+        matches!(
+            &flow.steps[*index].kind,
+            Some(StepKind::Act(Action { kind: Some(action::Kind::ScheduledCallback(_)) }))
+        ) && !matches!(previous, Some(StepKind::Say(_)))
+    };
+    let index = (0..flow.steps.len()).find(is_silent)?;
+    let message = "the step ends the call without telling the caller about the callback";
+    Some(field_error(
+        parsed,
+        &format!("steps[{index}]"),
+        message,
+        "`say: callback-taken` before it",
+    ))
+}
+
+/// Warns about a last step whose `otherwise` seems to be meant for a false condition.
+fn else_warning(
+    store: &DocumentStore,
+    parsed: &ParsedDocument,
+    flow: &Flow,
+) -> Option<DocumentError> {
+    let last = flow.steps.last().filter(|it| it.when.is_some() && it.otherwise.is_some())?;
+    let continues_elsewhere = |kind: &str, field: &str| {
+        let mut named = documents(store, kind, &parsed.document.tenant).flat_map(references);
+        named.any(|it| it.kind == "Flow" && it.name == flow.name && it.field.ends_with(field))
+    };
+    let is_destination = matches!(last.kind, Some(StepKind::Act(_)));
+    (is_destination
+        && !continues_elsewhere("Flow", ".call")
+        && !continues_elsewhere("Inbox", ".flow"))
+    .then(|| {
+        let field = format!("steps[{}].otherwise", flow.steps.len() - 1);
+        let message =
+            "this is not the else branch of `when`, so the flow ends if the condition is false";
+        field_error(parsed, &field, message, "a further step for those calls")
+    })
 }
 
 fn ssml_warning(parsed: &ParsedDocument, field: &str, text: &str) -> Option<DocumentError> {

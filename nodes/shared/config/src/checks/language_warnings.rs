@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api_types::language_tags::{closest, normalise, primary};
 use api_types::v1::{
-    Document, DocumentError, FlowStep, PromptTranslation, action, document::Kind, flow_step,
+    Action, Document, DocumentError, FlowStep, PromptTranslation, action, document::Kind, flow_step,
 };
 
 use super::pending_change::PendingConfigChange;
@@ -30,15 +30,17 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
             Some(Kind::Flow(flow)) => {
                 let mut seen = BTreeSet::from([""]);
                 for (index, step) in flow.steps.iter().enumerate() {
-                    let Some(flow_step::Kind::Set(set)) = &step.kind else { continue };
-                    if seen.insert(&set.language) {
-                        let field = format!("steps[{index}].set.language");
-                        warnings.extend(voice_warning(parsed, &field, &set.language));
+                    let (key, languages) = languages_set(&change.after, parsed, step);
+                    let field = format!("steps[{index}].{key}");
+                    for language in languages.into_iter().filter(|it| seen.insert(*it)) {
+                        warnings.extend(
+                            voice_warning(parsed, &field, language).filter(|_| key != "call"),
+                        );
                         warnings.extend(translation_warning(
                             &change.after,
                             parsed,
-                            index,
-                            &set.language,
+                            (index, &field),
+                            language,
                         ));
                     }
                 }
@@ -47,6 +49,26 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
         }
     }
     warnings
+}
+
+/// Returns a step's field, and the languages that it or its sub-flow can set.
+fn languages_set<'a>(
+    store: &'a DocumentStore,
+    parsed: &ParsedDocument,
+    step: &'a FlowStep,
+) -> (&'static str, Vec<&'a str>) {
+    let language = |step: &'a FlowStep| match &step.kind {
+        Some(flow_step::Kind::Set(set)) => Some(set.language.as_str()),
+        _ => None,
+    };
+    let Some(flow_step::Kind::Act(Action { kind: Some(action::Kind::Call(name)) })) = &step.kind
+    else {
+        return ("set.language", language(step).into_iter().collect());
+    };
+    match store.find("Flow", &parsed.document.tenant, name).and_then(|it| it.kind.as_ref()) {
+        Some(Kind::Flow(flow)) => ("call", flow.steps.iter().filter_map(language).collect()),
+        _ => ("call", Vec::new()),
+    }
 }
 
 fn voice_warning(parsed: &ParsedDocument, field: &str, language: &str) -> Option<DocumentError> {
@@ -66,7 +88,7 @@ fn voice_warning(parsed: &ParsedDocument, field: &str, language: &str) -> Option
 fn translation_warning(
     store: &DocumentStore,
     parsed: &ParsedDocument,
-    index: usize,
+    (index, field): (usize, &str),
     language: &str,
 ) -> Option<DocumentError> {
     let Some(Kind::Flow(flow)) = &parsed.document.kind else { return None };
@@ -104,8 +126,7 @@ fn translation_warning(
     (!names.is_empty()).then(|| {
         let message =
             format!("customers get another language than {language} in {}", names.join(", "));
-        let field = format!("steps[{index}].set.language");
-        field_error(parsed, &field, message, format!("text: {{ {language}: ... }} in each of them"))
+        field_error(parsed, field, message, format!("text: {{ {language}: ... }} in each of them"))
     })
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use api_types::sms;
 use api_types::v1::{
-    Channel, Document, DocumentError, FlowStep, Inbox, InboxType, Target, action, document::Kind,
-    flow_step::Kind as StepKind, target,
+    Channel, Document, DocumentError, FlowStep, Inbox, InboxType, SmsIntent, Target, action,
+    document::Kind, flow_step::Kind as StepKind, target,
 };
 
 use super::{ivr_extension_checks::documents, pending_change::PendingConfigChange};
@@ -34,17 +35,12 @@ fn tenant_warnings(change: &PendingConfigChange<'_>, tenant: &str) -> Vec<Docume
             let mut steps = flow.steps.iter().enumerate().filter(|(_, step)| !tests_channel(step));
             let found =
                 steps.find_map(|(at, step)| Some((at, problem(store, tenant, inbox, step)?)));
-            warnings.extend(found.map(|(index, problem)| {
+            warnings.extend(found.map(|(index, (problem, allowed))| {
                 let step = format!("steps[{index}]");
                 let message =
                     format!("in inbox {}, {step} of Flow {} {problem}", inbox.name, flow.name);
                 let field = if parsed.key.kind.name == "Flow" { &step } else { "route.flow" };
-                field_error(
-                    parsed,
-                    field,
-                    message,
-                    "the step with when: { expr: \"channel == 'voice'\" }",
-                )
+                field_error(parsed, field, message, allowed)
             }));
         }
     }
@@ -55,9 +51,10 @@ fn tenant_warnings(change: &PendingConfigChange<'_>, tenant: &str) -> Vec<Docume
         .incoming
         .iter()
         .filter(|it| it.key.kind.name == "Flow" && it.document.tenant == tenant);
-    warnings.extend(
-        flows.filter(|it| !served.contains(&it.key)).filter_map(|it| unserved_warning(store, it)),
-    );
+    warnings.extend(flows.filter_map(|it| match served.contains(&it.key) {
+        true => question_warning(store, it),
+        false => unserved_warning(store, it),
+    }));
     warnings
 }
 
@@ -65,11 +62,23 @@ fn tests_channel(step: &FlowStep) -> bool {
     step.when.as_ref().is_some_and(|it| it.tests_only_calls() || it.expr.contains("channel"))
 }
 
-fn problem(store: &DocumentStore, tenant: &str, inbox: &Inbox, step: &FlowStep) -> Option<String> {
+/// Returns what goes wrong with a step in an inbox, and the remedy.
+fn problem(
+    store: &DocumentStore,
+    tenant: &str,
+    inbox: &Inbox,
+    step: &FlowStep,
+) -> Option<(String, &'static str)> {
+    const ONLY_CALLS: &str = "the step with when: { expr: \"channel == 'voice'\" }";
     let can_write = matches!(inbox.r#type(), InboxType::Chat | InboxType::Sms);
     let works = match step.kind.as_ref()? {
         StepKind::Say(_) | StepKind::Ask(_) if !can_write => {
-            return Some("is skipped, because flows write only in chats and by SMS".to_owned());
+            let problem =
+                "is skipped, because flows write only in inboxes of the types chat and sms";
+            return Some((
+                problem.to_owned(),
+                "a condition on `channel`, or another flow for this inbox",
+            ));
         }
         StepKind::Ask(menu) => !menu.keys.is_empty(),
         StepKind::LookUp(_) | StepKind::Robot(_) | StepKind::Sms(_) => false,
@@ -92,7 +101,13 @@ fn problem(store: &DocumentStore, tenant: &str, inbox: &Inbox, step: &FlowStep) 
         StepKind::Say(_) | StepKind::Set(_) | StepKind::Split(_) | StepKind::WaitSeconds(_) => true,
     };
     if !works {
-        return Some("works only for calls".to_owned());
+        return Some(("works only for calls".to_owned(), ONLY_CALLS));
+    }
+    if let Some(text) = keyword_button(store, tenant, inbox, step) {
+        return Some((
+            format!("has the button {text:?}, which is a keyword such as STOP or HELP"),
+            "another text",
+        ));
     }
 
     let has_text =
@@ -102,7 +117,43 @@ fn problem(store: &DocumentStore, tenant: &str, inbox: &Inbox, step: &FlowStep) 
         };
     let mut prompts = step.speech_parts().iter().map(|part| &part.prompt);
     let name = prompts.find(|name| !name.is_empty() && !has_text(name))?;
-    Some(format!("fails, because the prompt {name} has only audio"))
+    Some((format!("fails, because the prompt {name} has only audio"), ONLY_CALLS))
+}
+
+/// Returns the text of an SMS menu's option with which a customer would opt out or ask for help.
+fn keyword_button<'a>(
+    store: &DocumentStore,
+    tenant: &str,
+    inbox: &Inbox,
+    step: &'a FlowStep,
+) -> Option<&'a str> {
+    let Some(StepKind::Ask(menu)) = &step.kind else { return None };
+    let Some(Kind::SmsProvider(provider)) =
+        &store.find("SmsProvider", tenant, &inbox.provider)?.kind
+    else {
+        return None;
+    };
+    let mut texts = menu.keys.iter().flat_map(|key| &key.button).map(|it| it.text.as_str());
+    texts.find(|it| {
+        matches!(
+            sms::classify(it, provider),
+            SmsIntent::OptOut | SmsIntent::OptIn | SmsIntent::Help
+        )
+    })
+}
+
+/// Warns about an expression that reads the answer to a question which no chat asks.
+fn question_warning(store: &DocumentStore, parsed: &ParsedDocument) -> Option<DocumentError> {
+    let is_asked = |question: &String| {
+        let mut inboxes = documents(store, "Inbox", &parsed.document.tenant);
+        question == "Page"
+            || inboxes.any(|it| matches!(&it.kind, Some(Kind::Inbox(it)) if it.chat.iter().any(|it| it.questions.contains(question))))
+    };
+    expressions_of(&parsed.document).iter().find_map(|used| {
+        let question = used.expression.reads().questions.iter().find(|it| !is_asked(it))?;
+        let message = format!("no inbox asks the question {question:?}");
+        Some(field_error(parsed, &used.field, message, "one of an inbox's chat.questions, or Page"))
+    })
 }
 
 /// Warns about a flow for conversations that only calls can reach.

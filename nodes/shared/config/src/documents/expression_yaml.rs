@@ -97,8 +97,13 @@ pub(crate) fn parse_scheduled_callback(
     let path = fields.path_of("number");
     match fields.take("number", diagnostics) {
         Some(node) if is_computed(&node) => {
+            let line = node.line;
             callback.number =
                 parse_computed_target(ComputedTargetKind::Number, node, &path, diagnostics);
+            if callback.number.as_ref().is_some_and(|it| it.allow.is_empty()) {
+                let allowed = "the numbers that may be called back, such as allow: \"+49*\"";
+                diagnostics.report(line, &path, "the number has no `allow` list", allowed);
+            }
         }
         Some(node) => {
             let allowed = "{ expr: vars.NAME, allow: [PREFIX*] }";

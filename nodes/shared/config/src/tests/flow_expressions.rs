@@ -65,6 +65,7 @@ fn mistakes_in_steps_are_named() {
         ("{ say: { text: { french: Bonjour } } }".into(), "is not a language code"),
         ("{ ask: welcome, keys: { 1: hang-up }, buttons: { 2: Sales } }".into(), "has no such key"),
         ("{ callback: { queue: q, at: soon } }".into(), "is not a time"),
+        ("{ callback: { queue: q, number: { expr: caller } } }".into(), "has no `allow` list"),
         ("{ set: { data: { a: { expr: message.subject } } } }".into(), "variables are replicated"),
     ] {
         assert_refused(&centre, &flow(&steps), expected);
@@ -186,12 +187,27 @@ fn syntax_without_effect_gets_a_warning() {
             "another language than es in Flow f",
         ),
         (flow("{ when: { expr: message.verified }, queue: q }"), "no inbox runs this flow"),
-        (flow("{ say: welcome }") + &inbox("api"), "flows write only in chats"),
+        (flow("{ say: welcome }") + &inbox("api"), "flows write only in inboxes"),
         (
             flow("{ say: welcome }") + &inbox("chat, origins: ['https://a.example']"),
             "has only audio",
         ),
         (flow("{ callback: q }") + &inbox("api"), "works only for calls"),
+        (
+            flow("{ when: { expr: 'has(form.Ordr)' }, queue: c }") + &inbox("api"),
+            "no inbox asks the question",
+        ),
+        (flow("{ callback: { queue: q, at: '9:00' } }"), "without telling the caller"),
+        (flow("{ say: { text: 'Hi {{caller}}' } }"), "outer braces"),
+        (
+            flow("{ when: { expr: 'now.hour > 8' }, queue: q, otherwise: hang-up }"),
+            "not the else branch",
+        ),
+        (
+            flow("{ call: pick }, { say: { text: Hello } }")
+                + "--- { kind: Flow, name: pick, steps: [{ set: { language: es } }] }",
+            "another language than es in Flow f",
+        ),
     ] {
         assert!(warnings(&text).contains(expected), "{text}: {}", warnings(&text));
     }

@@ -304,7 +304,7 @@ fn displayed_text(cell: SpreadsheetCell<'_>) -> Result<Option<String>, CellError
     Ok(Some(text))
 }
 
-fn format_date(iso: &str) -> String {
+pub(crate) fn format_date(iso: &str) -> String {
     let Some((date, time)) = iso.trim_end_matches('Z').split_once('T') else { return iso.into() };
     let time = time.strip_suffix(":00").filter(|short| short.len() == 5).unwrap_or(time);
     // A workbook stores a time without a date as a time on the first day of its calendar.

@@ -10,6 +10,17 @@ use super::{BEHIND_PROXY, Client, Proxy, items};
 
 const GUIDE: &str = include_str!("../../../../../docs/text-flows.md");
 
+/// Closes a conversation unless its first message is urgent. The first step always fails.
+const CLOSING: &str = "
+--- { kind: Inbox, name: filtered, type: api, route: { flow: filter, queue: tickets } }
+---
+kind: Flow
+name: filter
+steps:
+  - { when: { expr: 'int(message.text) > 0' }, queue: invoices }
+  - { when: { expr: \"message.text != 'urgent'\" }, hang-up: true }
+";
+
 /// Adds the flow's messages to `seen` until there are `count` of them and the chat has this state.
 async fn wait_for(
     visitor: &Client,
@@ -32,7 +43,7 @@ async fn wait_for(
 #[test]
 fn menu_survives_its_leader_and_messages_are_sorted() -> anyhow::Result<()> {
     let blocks = GUIDE.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next());
-    let documents = blocks.collect::<String>().replace("name: shop,", "name: website,");
+    let documents = blocks.collect::<String>().replace("name: shop,", "name: website,") + CLOSING;
     let options = DevClusterOptions {
         nodes: 3,
         desk_flags: vec![BEHIND_PROXY.to_owned()],
@@ -55,6 +66,24 @@ fn menu_survives_its_leader_and_messages_are_sorted() -> anyhow::Result<()> {
             row.is_some_and(|it| it["queue"] == queue && it["priority"] == priority),
             "{open:#}"
         );
+    }
+
+    for (id, text, state) in
+        [("1", "spam", "closed"), ("2", "spam", "closed"), ("3", "urgent", "queued")]
+    {
+        let message = json!({ "from": "kim", "id": id, "text": text });
+        let posted = api.post("/inboxes/filtered/messages", &message)?;
+        let conversation = posted["conversation_id"].as_str().unwrap_or_default();
+        tests::condition_polling::wait_for_command("the flow has run and left its notice", || {
+            let explained = String::from_utf8(
+                fixture.cluster.cordctl(&["call", "explain", conversation]).ok()?.stdout,
+            )
+            .ok()?;
+            let closed = explained.matches("step 1 failed").count();
+            (explained.contains(&format!(": {state}"))
+                && closed == id.parse::<usize>().ok()?.min(2))
+            .then_some(())
+        })?;
     }
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;

@@ -24,8 +24,8 @@ const KINDS: [&str; 9] =
 
 /// Write flows to a directory, with their sub-flows, prompts, audio, tables, switches and schedules.
 ///
-/// `cordctl apply -f DIRECTORY/flows.yaml` installs them in another cluster or tenant, where the
-/// recordings keep their hashes.
+/// `cordctl apply -f DIRECTORY/flows.yaml` installs them in another cluster, or with --for-tenant in another tenant.
+/// The recordings keep their hashes.
 ///
 /// JSON output is an object with the `file`, and the numbers of `documents` and `recordings`.
 #[derive(Debug, Args)]
@@ -34,9 +34,12 @@ pub(crate) struct ExportArgs {
     directory: PathBuf,
     /// Flow names. The default is all flows, and all prompts.
     flows: Vec<String>,
-    /// Also export the queues that the flows name, with their prompts.
+    /// Also export the queues that the flows name, with their prompts and their inboxes for voicemail.
     #[arg(long)]
     queues: bool,
+    /// Write this tenant into the documents. Without it, they name none, and so belong to the tenant of whoever applies them.
+    #[arg(long, value_name = "NAME")]
+    for_tenant: Option<String>,
 }
 
 pub(super) async fn run(
@@ -59,7 +62,8 @@ pub(super) async fn run(
     let mut recordings = BTreeSet::new();
     let mut texts = Vec::new();
     for document in &mut documents {
-        document.tenant.clear();
+        document.tenant =
+            TenantName::new(args.for_tenant.as_deref().unwrap_or_default()).wire_name().to_owned();
         let Some(Kind::Prompt(prompt)) = &mut document.kind else {
             texts.push(config::to_yaml(std::slice::from_ref(document)));
             continue;
@@ -104,7 +108,8 @@ fn choose(
         starts.extend(all.map(|it| -> &Document { it }).filter(|it| it.tenant == tenant));
     }
 
-    let kinds: Vec<&str> = KINDS.into_iter().chain(args.queues.then_some("Queue")).collect();
+    let queues: &[&str] = if args.queues { &["Queue", "Inbox"] } else { &[] };
+    let kinds = [&KINDS, queues].concat();
     let mut documents = config::reached_documents(store, starts, &kinds);
     documents.sort_by_key(|it| DocumentKind::of(it));
     Ok(documents.into_iter().cloned().collect())

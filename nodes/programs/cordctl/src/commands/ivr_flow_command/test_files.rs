@@ -124,11 +124,14 @@ impl WrittenTest {
 
         let (number, start) = match (&self.number, &self.flow, &self.inbox, &self.message) {
             (Some(number), None, None, None) => {
-                let number = api_types::strip_formatting(number);
+                let written = api_types::strip_formatting(number);
+                let e164 = config::e164_number(store, tenant, number)
+                    .filter(|_| !exists("Number", &written));
+                let number = e164.filter(|it| exists("Number", it)).unwrap_or(written);
                 require("Number", &number).map(|()| (number, TestStart::Call))?
             }
             (None, Some(flow), None, None) => require("Flow", flow).map(|()| {
-                (add_test_number(documents, flow).unwrap_or_default(), TestStart::Call)
+                (add_test_number(documents, flow, "").unwrap_or_default(), TestStart::Call)
             })?,
             (None, None, Some(inbox), message) => {
                 require("Inbox", inbox)?;
@@ -175,7 +178,14 @@ impl WrittenTest {
 
 impl From<Message> for MessageFacts {
     fn from(Message { from, to, subject, text, verified, form }: Message) -> Self {
-        Self { from, to, subject, text, verified, form: form.into_iter().collect() }
+        Self {
+            from: from.to_lowercase(),
+            to: to.to_lowercase(),
+            subject,
+            text,
+            verified,
+            form: form.into_iter().collect(),
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use super::{
 use crate::{limits, values::time_syntax::DisplayDuration, yaml::yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 51] = [
+const REFERENCES: [(&str, &str); 53] = [
     ("Agent.custom_role", "Role"),
     ("Agent.excluded_queues", "Queue"),
     ("Agent.excluded_skills", "Skill"),
@@ -49,11 +49,13 @@ const REFERENCES: [(&str, &str); 51] = [
     ("Group.team", "Team"),
     ("ChatSettings.after_hours_inbox", "Inbox"),
     ("Inbox.provider", "SmsProvider"),
+    ("InboxRoute.flow", "Flow"),
     ("InboxRoute.queue", "Queue"),
     ("SavedReply.queues", "Queue"),
     ("Queue.after_talk", "Flow"),
     ("Queue.greeting", "Prompt"),
     ("Queue.music", "Prompt"),
+    ("Queue.voicemail_inbox", "Inbox"),
     ("Queue.whisper", "Prompt"),
     ("Queue.schedule", "Schedule"),
     ("Queue.staffing_teams", "Team"),

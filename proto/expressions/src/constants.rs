@@ -1,0 +1,62 @@
+//! Refuses a comparison with a constant that its other side can never have the form of.
+
+use cel::common::ast::{CallExpr, Expr, LiteralValue, operators};
+
+use crate::Error;
+
+const CHANNELS: [&str; 4] = ["voice", "chat", "sms", "email"];
+
+pub(crate) fn check_comparison(call: &CallExpr) -> Result<(), Error> {
+    use operators::{EQUALS, GREATER, GREATER_EQUALS, IN, LESS, LESS_EQUALS, NOT_EQUALS};
+
+    let comparisons = [EQUALS, NOT_EQUALS, LESS, LESS_EQUALS, GREATER, GREATER_EQUALS, IN];
+    match call.args.as_slice() {
+        [left, right] if comparisons.contains(&call.func_name.as_str()) => {
+            check_constant(&left.expr, &right.expr)?;
+            check_constant(&right.expr, &left.expr)
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_constant(field: &Expr, constant: &Expr) -> Result<(), Error> {
+    let text = match constant {
+        Expr::Literal(LiteralValue::String(text)) => text.inner(),
+        Expr::List(list) => {
+            return list.elements.iter().try_for_each(|it| match &it.expr {
+                Expr::List(_) => Ok(()),
+                item => check_constant(field, item),
+            });
+        }
+        _ => return Ok(()),
+    };
+    let has_form = |form: &str| {
+        let fits = |(it, wanted): (u8, u8)| {
+            if wanted == b'0' { it.is_ascii_digit() } else { it == wanted }
+        };
+        text.len() == form.len() && text.bytes().zip(form.bytes()).all(fits)
+    };
+
+    let rule = match field {
+        Expr::Ident(name) if name == "channel" && !CHANNELS.contains(&text) => {
+            "channel is voice, chat, sms or email"
+        }
+        Expr::Select(select) => {
+            let Expr::Ident(parent) = &select.operand.expr else { return Ok(()) };
+            match (parent.as_str(), select.field.as_str()) {
+                ("message", "from" | "to") if text.contains(char::is_uppercase) => {
+                    "an address is in lower case"
+                }
+                ("now", "time") if !has_form("00:00") => {
+                    "now.time is compared as text, so write a time like '09:00'"
+                }
+                ("now", "date") if !has_form("0000-00-00") => {
+                    "now.date is compared as text, so write a date like '2031-01-09'"
+                }
+                _ => return Ok(()),
+            }
+        }
+        _ => return Ok(()),
+    };
+    Err(Error::new(rule))
+}
