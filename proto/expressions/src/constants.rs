@@ -15,6 +15,13 @@ pub(crate) fn check_comparison(call: &CallExpr) -> Result<(), Error> {
             check_constant(&left.expr, &right.expr)?;
             check_constant(&right.expr, &left.expr)
         }
+        // Only an address has a rule that holds for its parts too.
+        [part] => match call.target.as_deref().map(|it| &it.expr) {
+            Some(field @ Expr::Select(select)) if matches!(&*select.field, "from" | "to") => {
+                check_constant(field, &part.expr)
+            }
+            _ => Ok(()),
+        },
         _ => Ok(()),
     }
 }

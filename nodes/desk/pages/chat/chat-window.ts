@@ -134,7 +134,7 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
       parent.append(announcement);
     }
     // `join` separates the buttons with commas, and skips them if a desk server of the previous release sends none.
-    const spoken = news.map(({ agent, text, attachments, buttons }) => [`${agent || texts.agent}:`, text, ...attachments.map(({ name }) => name), buttons].join(' '));
+    const spoken = news.map(({ agent, text, attachments, buttons }) => [agent && `${agent}:`, text, ...attachments.map(({ name }) => name), buttons].join(' '));
     if (spoken.length) announcement.replaceChildren(spoken.join(' '));
     if (tab.isOpen && hadFocus?.closest('[hidden]')) firstControl().focus();
   }

@@ -3,7 +3,7 @@
 use std::{fs, time::Duration};
 
 use anyhow::ensure;
-use serde_json::json;
+use serde_json::{Value, json};
 use tests::{
     audio::test_tones::{self, G711Law},
     condition_polling::hold_for,
@@ -120,7 +120,7 @@ fn switch_sends_a_caller_to_a_sentence_and_a_voicemail_that_an_agent_is_offered(
     );
 
     let id = callback["call"].as_str().unwrap_or_default();
-    ensure!(api.request(&format!("DELETE /api/v1/calls/{id}/callback"), &json!({}))?.0 == 200);
+    ensure!(api.request(&format!("DELETE /api/v1/calls/{id}/callback"), &Value::Null)?.0 == 200);
     let ended = api.get(&format!("/calls/{id}"))?;
     ensure!(ended["record"]["waited_ms"] == 0, "its wait has not begun: {ended:#}");
     Ok(())

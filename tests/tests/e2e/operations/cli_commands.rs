@@ -108,6 +108,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     configuration::manage_tokens(&cli)?;
     configuration::test_speech_menu(&cli)?;
     configuration::manage_flow_drafts(&mut cli)?;
+    configuration::manage_flow_data(&cli)?;
     configuration::open_and_close(&cli)?;
     configuration::change_assignments(&cli)?;
     history::sample_calls(&cli)?;

@@ -51,24 +51,32 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
     warnings
 }
 
-/// Returns a step's field, and the languages that it or its sub-flow can set.
+/// Returns a step's field, and the languages that it or its sub-flows can set.
 fn languages_set<'a>(
     store: &'a DocumentStore,
     parsed: &ParsedDocument,
     step: &'a FlowStep,
 ) -> (&'static str, Vec<&'a str>) {
-    let language = |step: &'a FlowStep| match &step.kind {
-        Some(flow_step::Kind::Set(set)) => Some(set.language.as_str()),
-        _ => None,
-    };
-    let Some(flow_step::Kind::Act(Action { kind: Some(action::Kind::Call(name)) })) = &step.kind
-    else {
-        return ("set.language", language(step).into_iter().collect());
-    };
-    match store.find("Flow", &parsed.document.tenant, name).and_then(|it| it.kind.as_ref()) {
-        Some(Kind::Flow(flow)) => ("call", flow.steps.iter().filter_map(language).collect()),
-        _ => ("call", Vec::new()),
+    let mut languages = Vec::new();
+    let mut called = BTreeSet::new();
+    let mut pending = vec![step];
+    while let Some(step) = pending.pop() {
+        match &step.kind {
+            Some(flow_step::Kind::Set(set)) => languages.push(set.language.as_str()),
+            Some(flow_step::Kind::Act(Action { kind: Some(action::Kind::Call(name)) }))
+                if called.insert(name) =>
+            {
+                if let Some(Kind::Flow(flow)) = store
+                    .find("Flow", &parsed.document.tenant, name)
+                    .and_then(|it| it.kind.as_ref())
+                {
+                    pending.extend(flow.steps.iter().rev());
+                }
+            }
+            _ => {}
+        }
     }
+    (if called.is_empty() { "set.language" } else { "call" }, languages)
 }
 
 fn voice_warning(parsed: &ParsedDocument, field: &str, language: &str) -> Option<DocumentError> {

@@ -205,7 +205,7 @@ fn syntax_without_effect_gets_a_warning() {
         ),
         (
             flow("{ call: pick }, { say: { text: Hello } }")
-                + "--- { kind: Flow, name: pick, steps: [{ set: { language: es } }] }",
+                + "--- { kind: Flow, name: pick, steps: [{ call: es }] }\n--- { kind: Flow, name: es, steps: [{ set: { language: es } }] }",
             "another language than es in Flow f",
         ),
     ] {

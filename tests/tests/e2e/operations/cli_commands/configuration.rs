@@ -86,6 +86,25 @@ pub(super) fn manage_flow_drafts(cli: &mut Cli) -> anyhow::Result<()> {
     Ok(())
 }
 
+pub(super) fn manage_flow_data(cli: &Cli) -> anyhow::Result<()> {
+    cli.write("switch.yaml", "{ kind: Switch, name: flood }")?;
+    cli.expect("flow check -f switch.yaml", json!({ "warnings": [] }))?;
+    cli.run("apply -f switch.yaml")?;
+    cli.expect("switch on flood", json!({ "on": true }))?;
+    cli.expect("switch list", json!([{ "name": "flood", "on": true }]))?;
+    cli.expect("switch off flood", json!({ "on": false }))?;
+
+    cli.write("cities.csv", "number,city\n5000,Berlin\n")?;
+    cli.run("table import cities cities.csv --tenant acme")?;
+    ensure!(cli.text("get tables -o yaml")?.contains("tenant: acme"));
+    cli.run("delete table cities --tenant acme")?;
+
+    cli.expect("flow export release first --for-tenant acme", json!({ "documents": 1 }))?;
+    let exported = std::fs::read_to_string(cli.cluster.dir().join("release/flows.yaml"))?;
+    ensure!(exported.contains("tenant: acme"), "{exported}");
+    Ok(())
+}
+
 pub(super) fn manage_tokens(cli: &Cli) -> anyhow::Result<()> {
     let printed = cli.text("token create crm --role viewer --expires-in 1w --rate-limit 60")?;
     let token = printed.strip_suffix('\n').unwrap_or_default();
