@@ -254,8 +254,9 @@ class MailServers:
             # Postfix waits until its configuration is a few seconds old.
             os.utime(self.folder / name, (0, 0))
 
-        self._run("postfix", ["/usr/lib/postfix/sbin/master", "-c", self.folder, "-d"], "smtp")
+        # If Postfix takes a connection without Dovecot's SASL socket, it stops serving that port for a minute.
         self._run("dovecot", ["/usr/sbin/dovecot", "-F", "-c", self.folder / "dovecot.conf"], "imap")
+        self._run("postfix", ["/usr/lib/postfix/sbin/master", "-c", self.folder, "-d"], "smtp")
         return self.ports
 
     def _run(self, name: str, command: list, port: str) -> None:
