@@ -11,6 +11,8 @@ from tokenizers import Tokenizer
 
 MODEL_FILES = ["onnx/model.onnx", "tokenizer.json"]
 TOKENS_MAX = 128
+# The vocabularies of BERT and MPNet, from which the English models derive. Multilingual ones are much larger.
+ENGLISH_VOCABULARY_SIZES = {30522, 30527}
 
 
 class Embedder:
@@ -25,6 +27,8 @@ class Embedder:
         self._tokenizer = Tokenizer.from_file(str(folder / "tokenizer.json"))
         self._tokenizer.enable_truncation(TOKENS_MAX)
         self._tokenizer.enable_padding()
+        # An empty list means that the model may know any language.
+        self.languages = ["en"] if self._tokenizer.get_vocab_size() in ENGLISH_VOCABULARY_SIZES else []
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = 1
         self._session = onnxruntime.InferenceSession(folder / "onnx/model.onnx", options)

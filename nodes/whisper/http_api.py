@@ -17,7 +17,7 @@ from lanes import Job, Lane, RequestError, SpeechJob, Transcript
 
 # Ten minutes of 16-bit audio at 16 kHz fit.
 BODY_BYTES_MAX = 20 << 20
-CONNECTIONS_MAX = 64
+CONNECTIONS_MAX = 128
 FORM_FIELDS_MAX = 32
 PROMPT_BYTES_MAX = 4096
 RETRY_AFTER_SECONDS = 5
@@ -33,10 +33,12 @@ class Services:
     """What the server passes its requests to."""
 
     live: Lane[Job, Transcript]
+    turns: Lane[Job, Transcript]
     background: Lane[Job, Transcript]
     short_speech: Lane[SpeechJob, bytes]
     long_speech: Lane[SpeechJob, bytes]
     embed: Callable[[list[str]], list[list[float]]]
+    embedding_languages: list[str]
 
 
 def parse_form(headers: Message, body: bytes) -> dict[str, bytes]:
@@ -153,7 +155,7 @@ class Handler(BaseHTTPRequestHandler):
     def _embed(self) -> dict[str, Any]:
         vectors = self.server.services.embed(parse_texts(self._read_body()))
         data = [{"object": "embedding", "index": index, "embedding": it} for index, it in enumerate(vectors)]
-        return {"object": "list", "data": data}
+        return {"object": "list", "data": data, "languages": self.server.services.embedding_languages}
 
     def _transcribe(self) -> dict[str, Any]:
         body = self._read_body()
@@ -165,14 +167,15 @@ class Handler(BaseHTTPRequestHandler):
             raise RequestError(HTTPStatus.BAD_REQUEST, "response_format must be json or verbose_json")
         if "file" not in form:
             raise RequestError(HTTPStatus.BAD_REQUEST, "the field `file` is missing")
+        # Workers give the turns of live transcripts urgency 5, and background tasks 7 (RFC 9218, section 4.1).
+        priority, services = re.split(r"[\s,;]+", self.headers.get("Priority", "")), self.server.services
+        lane = services.background if "u=7" in priority else services.turns if "u=5" in priority else services.live
         job = Job(
             wav=form["file"],
             language=form.get("language", b"")[:16].decode(errors="replace"),
             prompt=form.get("prompt", b"")[:PROMPT_BYTES_MAX].decode(errors="ignore"),
-            # Urgency 7 marks a background task (RFC 9218, section 4.1).
-            is_background="u=7" in re.split(r"[\s,;]+", self.headers.get("Priority", "")),
+            is_background=lane is not services.live,
         )
-        lane = self.server.services.background if job.is_background else self.server.services.live
         transcript = lane.run(job, self._is_abandoned)
         return transcript if response_format == b"verbose_json" else {"text": transcript["text"]}
 

@@ -23,9 +23,9 @@ class HttpApiTest(unittest.TestCase):
         """Starts the server."""
         self.started: queue.Queue[Job] = queue.Queue()
         self.release = threading.Event()
-        live, background = (Lane(self._transcribe, 1, 1, TIMEOUT_SECONDS) for _ in range(2))
+        live, turns, background = (Lane(self._transcribe, 1, 1, TIMEOUT_SECONDS) for _ in range(3))
         short, long = (Lane(functools.partial(self._speak, lane), 1, 1, TIMEOUT_SECONDS) for lane in ("short", "long"))
-        services = Services(live, background, short, long, lambda texts: [[len(it)] for it in texts])
+        services = Services(live, turns, background, short, long, lambda texts: [[len(it)] for it in texts], ["en"])
         self.server = EngineServer(("127.0.0.1", 0), services)
         threading.Thread(target=self.server.serve_forever, args=(0.01,)).start()
         for clean_up in (self.server.server_close, self.server.shutdown, self.release.set):
@@ -62,7 +62,8 @@ class HttpApiTest(unittest.TestCase):
             response = self._post_json("/v1/embeddings", {"input": request})
             self.assertEqual(response.status, status, request)
             if response.status == HTTPStatus.OK:
-                self.assertEqual(json.load(response)["data"][-1]["embedding"], [2])
+                body = json.load(response)
+                self.assertEqual((body["data"][-1]["embedding"], body["languages"]), ([2], ["en"]))
 
     def test_length_of_a_text_selects_its_lane(self) -> None:
         """A caller's name does not wait behind a long prompt."""

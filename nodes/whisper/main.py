@@ -19,7 +19,9 @@ from voices import DEFAULT_VOICES, Voice, find_voices
 
 # The niceness of the background lane. Linux gives it about 3% of a core that a live request needs.
 BACKGROUND_NICENESS = 15
-# The niceness of the lane for long texts, which gets a quarter of such a core.
+# The niceness of the lane for live transcripts, which gets a quarter of such a core.
+TURN_NICENESS = 5
+# The niceness of the lane for long texts, which gets the same.
 LONG_SPEECH_NICENESS = 5
 # A long text can take more time than a worker waits. Its audio is kept, so that the worker's next attempt succeeds.
 LONG_SPEECH_KEPT_MAX = 16
@@ -57,7 +59,7 @@ def parse_arguments() -> argparse.Namespace:
         "--processes",
         type=positive,
         default=max(1, min(4, (os.cpu_count() or 1) // 4)),
-        help="number of live requests to transcribe at once (default: %(default)s)",
+        help="number of callers' answers, and of live turns, to transcribe at once (default: %(default)s)",
     )
     parser.add_argument(
         "--threads",
@@ -123,17 +125,20 @@ def main() -> None:
 def serve(args: argparse.Namespace, model: Path, embedder: Embedder, voices: dict[str, Voice]) -> None:
     """Starts the child processes, and answers requests."""
     live = Transcriber(model, args.processes, args.threads, niceness=0)
+    turns = Transcriber(model, args.processes, args.threads, niceness=TURN_NICENESS)
     background = Transcriber(model, 1, args.threads, niceness=BACKGROUND_NICENESS)
     speak_short = Synthesiser(voices, args.threads, niceness=0).synthesise
     speak_long = Synthesiser(voices, args.threads, niceness=LONG_SPEECH_NICENESS).synthesise
     services = Services(
         live=Lane(live.transcribe, running_max=args.processes, waiting_max=8, wait_seconds=5),
+        turns=Lane(turns.transcribe, running_max=args.processes, waiting_max=36, wait_seconds=25),
         background=Lane(background.transcribe, running_max=1, waiting_max=4, wait_seconds=60),
         short_speech=Lane(speak_short, running_max=1, waiting_max=8, wait_seconds=20),
         long_speech=Lane(
             functools.lru_cache(LONG_SPEECH_KEPT_MAX)(speak_long), running_max=1, waiting_max=4, wait_seconds=30
         ),
         embed=embedder.embed,
+        embedding_languages=embedder.languages,
     )
     try:
         server = EngineServer((args.host, args.port), services)

@@ -32,7 +32,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("test-loopback", &[]),
     ("router", &[]),
     ("acd", &["cluster-version", "core-types", "expressions", "router", "spoken-values"]),
-    ("config", &["cluster-version", "api-types", "expressions"]),
+    ("config", &["cluster-version", "api-types", "expressions", "spoken-values"]),
     ("scim", &["api-types", "cluster-version", "config"]),
     ("mail", &[]),
     ("smpp", &["api-types"]),

@@ -28,6 +28,7 @@ mod recording_policy;
 mod refusal_cause;
 mod retention_policy;
 mod site_address;
+mod slot_limits;
 pub mod sms_recipient_error;
 mod spoken_caller_names;
 mod tenant_name;
@@ -52,6 +53,7 @@ pub use proto_reflection::{
 };
 pub use recording_policy::RecordingPolicy;
 pub use refusal_cause::{REFUSAL_RETENTION_MS, RefusalCause};
+pub use slot_limits::DateLimit;
 pub use spoken_caller_names::{SPOKEN_NAME_CHARS_MAX, is_speakable_name};
 pub use tenant_name::TenantName;
 

@@ -389,6 +389,9 @@ features! {
     Switches = 16,
     /// A flow ends when its step has dialled one of the tenant's own numbers, and the call has reached that queue.
     FlowEndsAtOwnNumber = 16,
+    /// A caller can ask a question to wait, gives a day and its time together, and is heard again after
+    /// one failure of the engine.
+    PatientSpeech = 16,
 }
 
 impl Feature {

@@ -476,6 +476,10 @@ export const FIELD_LABELS: Record<string, Translations> = {
   speech: ['Accept a spoken answer', 'Gesprochene Antwort annehmen', 'Принимать ответ голосом', 'Aceptar una respuesta hablada'],
   'agent-request': ['If a caller says “agent”', 'Wenn jemand „Mitarbeiter“ sagt', 'Если абонент скажет «оператор»', 'Si un llamante dice «agente»'],
   'ask-step.type': ['Type of answer', 'Art der Antwort', 'Тип ответа', 'Tipo de respuesta'],
+  'ask-step.require-year': ['Require the year', 'Jahr verlangen', 'Требовать год', 'Exigir el año'],
+  'ask-step.day': ['Variable with the day', 'Variable mit dem Tag', 'Переменная с днём', 'Variable con el día'],
+  'ask-step.earliest': ['Earliest value', 'Frühester Wert', 'Самое раннее значение', 'Primer valor aceptado'],
+  'ask-step.latest': ['Latest value', 'Spätester Wert', 'Самое позднее значение', 'Último valor aceptado'],
   'ask-step.dates': ['Accepted days', 'Erlaubte Tage', 'Допустимые дни', 'Días aceptados'],
   'ask-step.choices': ['Choices', 'Optionen', 'Варианты', 'Opciones'],
   'ask-step.always-confirm': [

@@ -62,7 +62,7 @@ export function withOption(step: Step | undefined, branch: Omit<Branch, 'action'
 
 /** Changes the type of a slot question, and removes the settings of the other types. */
 export function withSlotType(step: Step | undefined, type: string): Step {
-  const unused = ['dates', 'choices', ...type === 'text' ? [KEYPAD_PROMPT] : []];
+  const unused = ['dates', 'require-year', 'day', 'earliest', 'latest', 'choices', ...type === 'text' ? [KEYPAD_PROMPT] : []];
   const changed = unused.reduce((rest, key) => withField(rest, key, undefined), withField(step, 'type', type));
   return type === 'choice' ? withField(changed, 'choices', ['', '']) : changed;
 }

@@ -11,6 +11,7 @@ export const describeSlotValue = (value: string): string => isDate(value) ? form
 export function describeRecognition(result: RecognitionResult | undefined): string {
   if (result?.command === 'SPEECH_COMMAND_AGENT') return t.asksForAgent;
   if (result?.command === 'SPEECH_COMMAND_REPEAT') return t.asksToRepeat;
+  if (result?.command === 'SPEECH_COMMAND_WAIT') return t.asksToWait;
   const answer = result && (result.intent || result.digits || describeSlotValue(result.value));
   switch (result?.outcome) {
     case 'RECOGNITION_OUTCOME_MATCH': return t.matched(answer ?? '');
@@ -49,6 +50,7 @@ export function MatchExplanation({ event: { explanation, recognition }, later }:
         </ul>
       )}
       {explanation.meaning === 'MEANING_STATUS_NOT_CONFIGURED' && <p class="info-box">{t.meaningNotConfigured}</p>}
+      {explanation.meaning === 'MEANING_STATUS_UNSUPPORTED_LANGUAGE' && <p class="warning-box">{t.meaningLacksLanguage}</p>}
       {explanation.meaning === 'MEANING_STATUS_LOADING' && <p class="warning-box">{t.meaningLoading}</p>}
       {explanation.meaning === 'MEANING_STATUS_FAILED' && <p class="warning-box">{t.meaningFailed} {explanation.meaning_error}</p>}
     </div>

@@ -9,13 +9,18 @@ import { Options } from '../ui/field.tsx';
 import { OptionalPrompt } from './action-editor.tsx';
 import { withField, withSlotType } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { CONFIRM_PROMPT, KEYPAD_PROMPT, choicesOf, textOf, type Step } from './flow-model.ts';
+import { CONFIRM_PROMPT, KEYPAD_PROMPT, choicesOf, textOf, valueOf, type Step } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
 import { LinesField } from './lines-field.tsx';
 import { t as flowTexts } from './messages.ts';
 import { dateRanges, slotHelp, slotTypes, t } from './speech-messages.ts';
 
 const CHOICES_MAX = 99;
+/** The settings that limit the answers of each type, with an example value. */
+const LIMIT_EXAMPLES: Record<string, Record<string, string>> = {
+  date: { earliest: 'today-120y', latest: 'today+90d' },
+  time: { day: 'day', earliest: '09:00', latest: '17:00' },
+};
 
 interface StepFieldsProps {
   index: number;
@@ -39,6 +44,19 @@ export function SlotFields({ index, onChange }: StepFieldsProps): VNode {
           )}
         </InputFrame>
       )}
+      {type === 'date' && (
+        <label class="checkbox">
+          <input type="checkbox" checked={valueOf(step, 'require-year') === true} onChange={(event) => onChange(withField(step, 'require-year', event.currentTarget.checked || undefined))} />
+          {fieldLabel({ section: 'ask-step', key: 'require-year' })}
+        </label>
+      )}
+      {Object.entries(LIMIT_EXAMPLES[type] ?? {}).map(([key, example]) => (
+        <InputFrame key={key} label={fieldLabel({ section: 'ask-step', key })} path={`${path}.${key}`}>
+          {(attributes) => (
+            <input {...attributes} value={textOf(step, key)} placeholder={example} autocomplete="off" onInput={(event) => onChange(withField(step, key, event.currentTarget.value || undefined))} />
+          )}
+        </InputFrame>
+      ))}
       {type === 'choice' && <Choices index={index} onChange={onChange} />}
     </>
   );

@@ -52,6 +52,7 @@ export const t = defineMessages({
   noMatch: ['Nothing matches.', 'Nichts passt dazu.', 'Совпадений нет.', 'Nada coincide.'],
   asksForAgent: ['You ask for an agent.', 'Sie verlangen einen Mitarbeiter.', 'Вы просите оператора.', 'Usted pide hablar con un agente.'],
   asksToRepeat: ['You ask to hear the question again.', 'Sie möchten die Frage noch einmal hören.', 'Вы просите повторить вопрос.', 'Usted pide oír la pregunta de nuevo.'],
+  asksToWait: ['You ask for a moment.', 'Sie bitten um einen Moment.', 'Вы просите подождать.', 'Usted pide un momento.'],
   highScore: [
     (score: number, margin: number) => `The menu is sure: the score is at least ${score}, and at least ${margin} above the next.`,
     (score: number, margin: number) => `Das Menü ist sicher: Die Punktzahl erreicht ${score} und liegt mindestens ${margin} über der nächsten.`,
@@ -130,6 +131,12 @@ export const t = defineMessages({
     'Die Erkennung nach Bedeutung lernt dieses Menü noch, daher wurden nur die Wörter verglichen. Rufen Sie in einer Minute erneut an.',
     'Сравнение по смыслу ещё изучает это меню, поэтому сравнивались только слова. Повторите вызов через минуту.',
     'La coincidencia por significado aún está aprendiendo este menú, así que solo se compararon las palabras. Vuelva a llamar en un minuto.',
+  ],
+  meaningLacksLanguage: [
+    'The model for matching by meaning does not know this language, so only the words were compared, as in real calls.',
+    'Das Modell für die Erkennung nach Bedeutung kennt diese Sprache nicht. Wie in echten Anrufen wurden nur die Wörter verglichen.',
+    'Модель сравнения по смыслу не знает этого языка, поэтому, как и в настоящем вызове, сравнивались только слова.',
+    'El modelo de comparación por significado no conoce este idioma, así que solo se compararon las palabras, como en las llamadas reales.',
   ],
   meaningFailed: [
     'Matching by meaning failed, so only the words were compared. Real calls may get another result.',

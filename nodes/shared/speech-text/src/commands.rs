@@ -1,4 +1,4 @@
-//! Recognises the commands "agent" and "repeat", which work at any question.
+//! Recognises the commands "agent", "repeat" and "wait", which work at any question.
 //!
 //! A command has no other content, so "the agent was friendly" and "I need a repeat prescription"
 //! are answers.
@@ -27,6 +27,34 @@ pub(crate) fn find_command(said: &[Word], language: Language) -> Option<SpeechCo
     // "Uh-huh" is a yes, although "huh" asks for a repetition.
     let is_request = is_found && length == said.len() && !find_answers(said, language).is_clear;
     is_request.then_some(SpeechCommand::Repeat)
+}
+
+/// How clearly an utterance asks for time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WaitRequest {
+    /// It says nothing else, as in "Just a second".
+    Certain,
+    /// Each clause begins like such a request, as in "Hold on, let me get my calendar". It may
+    /// still be an answer, such as "Let me check my balance".
+    Possible,
+}
+
+/// Returns whether the caller asks for time.
+pub(crate) fn find_wait_request(said: &[Word], language: Language) -> Option<WaitRequest> {
+    let vocabulary = language.vocabulary();
+    let mut request = None;
+    for clause in said.chunk_by(|_, next| next.boundary == Boundary::Word) {
+        // "Okay, one moment" has no answer in it.
+        let lead_in = vocabulary.agreement.match_length(clause).unwrap_or(0);
+        let clause = &clause[lead_in.max(vocabulary.yes.match_length(clause).unwrap_or(0))..];
+        request = match read(clause, &vocabulary.wait, language) {
+            (length, false) if length == clause.len() => request,
+            (_, false) => return None,
+            (length, true) if length == clause.len() => request.or(Some(WaitRequest::Certain)),
+            (_, true) => Some(WaitRequest::Possible),
+        };
+    }
+    request
 }
 
 /// Returns the first intent that has a phrase which is nothing but a request for an agent. A menu that

@@ -21,6 +21,8 @@ const ROUTE_MARGIN: u32 = 10;
 /// An intent is offered this far below `confirm-threshold` if a part of a keyword supports it, or if
 /// it is only the second offer.
 const NEAR_MISS: u32 = 10;
+/// A keyword of an intent that trails a routable one by this much is a coincidence.
+const WIDE_LEAD: u32 = 25;
 /// Fewer phrases teach the classifier little, so all of them count as keywords.
 const EXAMPLES_MIN: usize = 5;
 const EXPLAINED_INTENTS_MAX: usize = 3;
@@ -50,7 +52,7 @@ pub(crate) fn decide(
     language: Language,
     meaning: Option<&Meaning>,
 ) -> Decision {
-    let intents = literal_intents(grammar, meaning.is_some());
+    let intents = literal_intents(grammar, meaning);
     let ranking = rank(&intents, said, language);
     let is_yes_or_no =
         ranking.as_ref().is_some_and(|it| it.is_certain && Answer::from_intent(it.best).is_some());
@@ -125,7 +127,11 @@ impl Thresholds {
 }
 
 /// Returns the phrases that are sought word by word. Example sentences are left to the meaning.
-fn literal_intents(grammar: &SpeechGrammar, has_meaning: bool) -> Cow<'_, [GrammarIntent]> {
+fn literal_intents<'a>(
+    grammar: &'a SpeechGrammar,
+    meaning: Option<&Meaning>,
+) -> Cow<'a, [GrammarIntent]> {
+    let has_meaning = meaning.is_some();
     if !has_meaning && grammar.out_of_scope.is_empty() {
         return Cow::Borrowed(&grammar.intents);
     }
@@ -135,6 +141,8 @@ fn literal_intents(grammar: &SpeechGrammar, has_meaning: bool) -> Cow<'_, [Gramm
             || Answer::from_intent(name).is_some()
             || (name != OUT_OF_SCOPE && phrases.len() < EXAMPLES_MIN);
         let phrases = phrases.iter().filter(|phrase| takes_all || is_keyword(phrase));
+        let phrases = phrases
+            .filter(|it| meaning.is_none_or(|meaning| !meaning.shared_keywords.contains(*it)));
         GrammarIntent { name: name.to_owned(), phrases: phrases.cloned().collect() }
     };
     intents.chain([(OUT_OF_SCOPE, &grammar.out_of_scope)]).map(literal).collect()
@@ -167,7 +175,10 @@ fn decide_by_meaning(
         scores.find(|it| it.intent == name).map_or(0, |it| it.score)
     };
     let is_near = |name: &&str| score_of(name) + NEAR_MISS >= thresholds.confirm;
+    let is_far_behind =
+        |name: &str| best.score >= thresholds.route && score_of(name) + WIDE_LEAD <= best.score;
     let keywords = keywords.filter(|it| it.is_whole || is_near(&it.best));
+    let keywords = keywords.filter(|it| it.has_negation || !is_far_behind(it.best));
 
     let out_of_scope = score_of(OUT_OF_SCOPE);
     if out_of_scope >= thresholds.confirm && out_of_scope > best.score {

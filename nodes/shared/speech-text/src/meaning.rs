@@ -7,12 +7,12 @@
 mod background;
 mod matrix;
 
-use std::{ops::Range, sync::Arc};
+use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
 use core_types::v1::{GrammarIntent, IntentScore, SpeechGrammar};
 
 use self::matrix::{Matrix, dot};
-use crate::{language::Language, yes_no::Answer};
+use crate::{language::Language, stemming::stem, tokenizer::words, yes_no::Answer};
 
 /// The default of `confirm-threshold`. Calibration moves the menu's derived threshold to this score.
 pub(crate) const CONFIRM_SCORE: u32 = 45;
@@ -43,18 +43,24 @@ const BACKGROUND_FACTOR: f32 = 1.25;
 /// keywords would raise the threshold and reject requests that a smaller menu understands.
 const KEYWORD_THRESHOLD_MAX: f32 = 0.25;
 const CONFIRM_MIN: f32 = 0.1;
+/// Requests near the threshold may or may not be covered, so the caller is asked from this far below
+/// it to this far above it. A question costs less than a refusal or a wrong queue.
+const DOUBT_BELOW: f32 = 0.1;
+const DOUBT_ABOVE: f32 = 0.15;
 /// A menu whose own phrases score low is wrong more often, so it routes only from a higher raw
-/// score: `ROUTE_BASE - ROUTE_WEIGHT * covered`, up to `ROUTE_CAUTION_MAX`.
+/// score: `ROUTE_BASE - ROUTE_WEIGHT * covered`, up to a limit. Keywords have a lower limit, because
+/// no sentence resembles them closely.
 const ROUTE_BASE: f32 = 0.85;
-const ROUTE_WEIGHT: f32 = 0.55;
-const ROUTE_CAUTION_MAX: f32 = 0.49;
+const ROUTE_WEIGHT: f32 = 0.4;
+const SENTENCE_CAUTION_MAX: f32 = 0.6;
+const KEYWORD_CAUTION_MAX: f32 = 0.49;
 /// A class whose raw score trails the best by more than this clearly fits less well.
 const CONTENDER_GAP_MAX: f32 = 0.06;
 /// A longer phrase is an example sentence, whose single words say little.
 const KEYWORD_WORDS_MAX: usize = 4;
 /// Keeps the phrases themselves above the thresholds, even if two intents mean the same.
 const CONFIRM_MAX: f32 = 0.7;
-const CONFIRM_BAND_MIN: f32 = 0.005;
+const ROUTE_MAX: f32 = 0.8;
 /// A background sentence that is this similar to a phrase belongs to the menu, and is left out.
 const BACKGROUND_SIMILARITY_MAX: f32 = 0.7;
 
@@ -72,6 +78,7 @@ pub struct IntentClassifier {
     /// The raw scores that become [`CONFIRM_SCORE`] and [`ROUTE_SCORE`].
     confirm_from: f32,
     route_from: f32,
+    shared_keywords: Arc<BTreeSet<String>>,
 }
 
 /// How well an utterance fits each intent of a menu.
@@ -82,6 +89,8 @@ pub struct Meaning {
     pub(crate) out_of_scope: Option<IntentScore>,
     /// The names of the classes that fit about as well as the best one.
     pub(crate) contenders: Vec<String>,
+    /// The keywords that occur in another intent's example sentence, and so decide nothing.
+    pub(crate) shared_keywords: Arc<BTreeSet<String>>,
 }
 
 /// An intent, or the out-of-scope examples, whose name is empty.
@@ -139,7 +148,8 @@ impl IntentClassifier {
         }
 
         let (confirm_from, route_from) = derive_thresholds(&classes, &kernels, &inverse)?;
-        Some(Self { classes, embeddings, decay, confirm_from, route_from })
+        let shared_keywords = Arc::new(shared_keywords(grammar));
+        Some(Self { classes, embeddings, decay, confirm_from, route_from, shared_keywords })
     }
 
     /// Scores an utterance. Returns `None` if its embedding comes from another model.
@@ -164,7 +174,8 @@ impl IntentClassifier {
 
         let (mut out_of_scope, intents): (Vec<_>, Vec<_>) =
             scores.into_iter().map(|(_, score)| score).partition(|it| it.intent.is_empty());
-        Some(Meaning { intents, out_of_scope: out_of_scope.pop(), contenders })
+        let shared_keywords = Arc::clone(&self.shared_keywords);
+        Some(Meaning { intents, out_of_scope: out_of_scope.pop(), contenders, shared_keywords })
     }
 
     /// Maps a raw score to the scale from 0 to 100 on which the default thresholds are fixed.
@@ -190,6 +201,23 @@ pub(crate) fn topics(grammar: &SpeechGrammar) -> impl Iterator<Item = &GrammarIn
 /// Returns true for a phrase that is a keyword and not an example sentence.
 pub(crate) fn is_keyword(phrase: &str) -> bool {
     phrase.split_whitespace().count() <= KEYWORD_WORDS_MAX && !phrase.ends_with(['.', '?', '!'])
+}
+
+/// Returns the keywords whose words all occur in an example sentence of another intent.
+fn shared_keywords(grammar: &SpeechGrammar) -> BTreeSet<String> {
+    let language = Language::from_code(&grammar.language);
+    let stems = |phrase: &str| -> BTreeSet<String> {
+        let content = words(phrase, language).filter(|word| !language.is_stop_word(&word.text));
+        content.map(|word| stem(&word.text, language)).collect()
+    };
+    let phrases = topics(grammar)
+        .flat_map(|intent| intent.phrases.iter().map(move |it| (&intent.name, it, stems(it))));
+    let (keywords, sentences): (Vec<_>, Vec<_>) = phrases.partition(|(_, it, _)| is_keyword(it));
+
+    let shared = keywords.into_iter().filter(|(intent, _, keyword)| {
+        sentences.iter().any(|(other, _, sentence)| other != intent && keyword.is_subset(sentence))
+    });
+    shared.map(|(_, keyword, _)| keyword.clone()).collect()
 }
 
 fn classes(grammar: &SpeechGrammar) -> Vec<Class> {
@@ -267,12 +295,21 @@ fn derive_thresholds(classes: &[Class], kernels: &Matrix, inverse: &Matrix) -> O
         for_sparse_menu = for_sparse_menu.min(KEYWORD_THRESHOLD_MAX);
     }
     let breadth = (NARROW_INTENTS_SCORE - covered) / (NARROW_INTENTS_SCORE - BROAD_INTENTS_SCORE);
-    let sparseness = breadth.max(2.0 * keyword_share - 1.0).clamp(0.0, 1.0);
+    let keyword_weight = (2.0 * keyword_share - 1.0).max(0.0);
+    let sparseness = breadth.max(keyword_weight).clamp(0.0, 1.0);
 
-    let confirm = sparseness * for_sparse_menu + (1.0 - sparseness) * for_sentences;
-    let confirm = confirm.clamp(CONFIRM_MIN, CONFIRM_MAX);
-    let cautious = (ROUTE_BASE - ROUTE_WEIGHT * covered).min(ROUTE_CAUTION_MAX);
-    confirm.is_finite().then_some((confirm, cautious.max(confirm + CONFIRM_BAND_MIN)))
+    let threshold =
+        Some(mix(for_sentences, for_sparse_menu, sparseness)).filter(|it| it.is_finite())?;
+    let threshold = threshold.clamp(CONFIRM_MIN, CONFIRM_MAX);
+    let confirm = (threshold - DOUBT_BELOW).max(for_sparse_menu).clamp(CONFIRM_MIN, threshold);
+    let caution_max = mix(SENTENCE_CAUTION_MAX, KEYWORD_CAUTION_MAX, keyword_weight);
+    let cautious = (ROUTE_BASE - ROUTE_WEIGHT * covered).min(caution_max);
+    Some((confirm, cautious.max(threshold + DOUBT_ABOVE).min(ROUTE_MAX)))
+}
+
+/// Returns the value that is `share` of the way from one value to the other.
+fn mix(from: f32, to: f32, share: f32) -> f32 {
+    from + share * (to - from)
 }
 
 /// Returns the similarity of two embeddings, from 0 to 1.

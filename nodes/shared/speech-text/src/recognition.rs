@@ -9,7 +9,7 @@ use core_types::v1::{
 
 use crate::{
     choices::{choice_by_number, without_rejections},
-    commands::{agent_intent, find_command},
+    commands::{WaitRequest, agent_intent, find_command, find_wait_request},
     hallucinations::{has_subtitle_sentence, is_filler, is_hallucination, without_annotations},
     hint_list::Echo,
     intent_decision::{decide, explain},
@@ -152,12 +152,7 @@ impl Utterance<'_> {
     /// Returns the command, the answer, or the reply to a confirmation.
     fn understand(&self, words: &[Word]) -> Option<RecognitionResult> {
         let command = find_command(words, self.language).filter(|_| self.grammar.accepts_commands);
-        let Some(command) = command else {
-            return match self.grammar.offered_answer.is_empty() {
-                true => self.match_answer(words),
-                false => self.match_reply(words),
-            };
-        };
+        let Some(command) = command else { return self.match_unless_waiting(words) };
 
         // The menu's own intents take precedence. In a confirmation, "no" is not one of them.
         let own = self.match_intent(after_answer(words, self.language)).filter(is_certain);
@@ -170,6 +165,29 @@ impl Utterance<'_> {
             Some(intent) => RecognitionResult { intent, ..matched(true) },
             None => RecognitionResult { command: command.into(), ..matched(true) },
         })
+    }
+
+    /// Returns the answer or the reply to a confirmation, unless the caller only asks for time.
+    fn match_unless_waiting(&self, words: &[Word]) -> Option<RecognitionResult> {
+        let answer = match self.grammar.offered_answer.is_empty() {
+            true => self.match_answer(words),
+            false => self.match_reply(words),
+        };
+        let request = find_wait_request(words, self.language).filter(|_| self.grammar.accepts_wait);
+        let is_waiting = match (request, &answer) {
+            (None, _) => false,
+            (Some(_), None) => true,
+            // Any words are valid free text.
+            (Some(_), Some(_)) if self.grammar.slot_type() == SlotType::Text => true,
+            (Some(WaitRequest::Possible), Some(answer)) => !is_certain(answer),
+            // "The second" names a day or a choice, and a menu may have an intent for holding.
+            (Some(WaitRequest::Certain), Some(answer)) => {
+                let is_amount = self.grammar.slot_type() == SlotType::Amount;
+                !is_certain(answer) || is_amount || !answer.digits.is_empty()
+            }
+        };
+        let wait = RecognitionResult { command: SpeechCommand::Wait.into(), ..matched(true) };
+        if is_waiting { Some(wait) } else { answer }
     }
 
     /// Reads `words` as an answer to the question itself.
@@ -206,12 +224,12 @@ impl Utterance<'_> {
             None => (is_negated && !answers.has_doubt).then(|| reply(Answer::No, false)),
         };
 
-        // Any words are valid free text, and words after a yes often resemble some intent.
+        // Any words are valid free text, and courtesies after a yes often resemble some intent.
         let is_text = self.grammar.slot_type() == SlotType::Text;
         let is_menu =
             self.grammar.slot_type() == SlotType::Unspecified && self.grammar.digits_max == 0;
         let is_objection = find_answers(rest, self.language).has_disagreement;
-        if (said == Some(Answer::Yes) && (is_text || (is_menu && is_clear)))
+        if (said == Some(Answer::Yes) && is_clear && (is_text || is_menu))
             || (is_text && (is_negated || answers.has_doubt || is_objection || is_filler(rest)))
         {
             return plain;
@@ -231,7 +249,18 @@ impl Utterance<'_> {
                 None if answers.has_disagreement || answers.has_doubt => {
                     Some(reply(Answer::Yes, false))
                 }
-                None if is_certain(&answer) => Some(reply(Answer::Yes, true)),
+                None if is_certain(&answer) => {
+                    Some(reply(Answer::Yes, !is_menu || self.names_offer(rest)))
+                }
+                Some(_) if answers.is_yes_with_remainder && self.is_complete => {
+                    let is_agreed = match is_menu {
+                        true => {
+                            self.names_offer(rest) || answers.has_plain_yes && is_certain(&answer)
+                        }
+                        false => is_certain(&answer),
+                    };
+                    Some(reply(Answer::Yes, is_agreed))
+                }
                 _ => plain.or_else(|| Some(reply(Answer::Yes, false))),
             };
         }
@@ -242,6 +271,13 @@ impl Utterance<'_> {
             answer.alternative.clear();
         }
         Some(answer)
+    }
+
+    /// Returns true if the words contain a phrase of the offered intent. A similar meaning is not
+    /// enough, because embeddings hardly tell keeping a contract from cancelling it.
+    fn names_offer(&self, words: &[Word]) -> bool {
+        let decision = decide(self.grammar, words, self.language, None);
+        decision.is_certain() && decision.intent == self.grammar.offered_answer
     }
 
     fn match_slot(&self, words: &[Word]) -> Option<RecognitionResult> {
@@ -269,6 +305,7 @@ impl Utterance<'_> {
             language: &language,
             today: grammar.today.parse().ok()?,
             prefers_past: grammar.prefers_past,
+            requires_year: grammar.requires_year,
             offered: &grammar.offered_answer,
         };
         let slot = slots::parse(slot_type, text, &context)?;
@@ -278,7 +315,11 @@ impl Utterance<'_> {
             return None;
         }
         let alternative = slot.alternative.unwrap_or_default();
-        Some(RecognitionResult { value: slot.value, alternative, ..matched(true) })
+        let time =
+            (slot_type == slots::SlotType::Date).then(|| slots::time_beside_date(text, &context));
+        let times = time.flatten().into_iter().flat_map(|it| [Some(it.value), it.alternative]);
+        let times = times.flatten().collect();
+        Some(RecognitionResult { value: slot.value, alternative, times, ..matched(true) })
     }
 
     /// Offers the last request in an answer such as "billing, no wait, support".

@@ -16,6 +16,7 @@ mod free_text;
 mod lexer;
 mod mentions;
 mod numbers;
+mod spelling;
 mod text_correction;
 mod time;
 mod token;
@@ -49,6 +50,8 @@ pub struct SlotContext<'a> {
     /// True if the question asks for a past date, such as a date of birth. "Monday" and "March 3"
     /// then mean the last such day instead of the next one.
     pub prefers_past: bool,
+    /// True if a day of the month is not understood without its year.
+    pub requires_year: bool,
     /// The value that was just read back to the caller, or an empty string. A correction such as
     /// "no, the 4th" or "no, in the morning" changes only a part of it.
     pub offered: &'a str,
@@ -83,4 +86,19 @@ pub fn parse(slot_type: SlotType, text: &str, context: &SlotContext<'_>) -> Opti
         SlotType::Text => free_text::clean(text, vocabulary, context.offered)
             .map(|value| SlotValue { value, alternative: None }),
     }
+}
+
+/// Returns the time in an answer to a question about a day, such as "Tomorrow at nine". A bare
+/// number is no time here, because it may be a part of the date.
+pub fn time_beside_date(text: &str, context: &SlotContext<'_>) -> Option<SlotValue> {
+    let vocabulary = Vocabulary::of(context.language);
+    let tokens = lexer::tokens(text, vocabulary);
+    let is_time = |start: usize| {
+        let rest = &tokens[start..];
+        let is_date = date::skip_date(token::skip(rest, token::Token::At)).is_some();
+        !is_date && time::skip_time(rest, vocabulary.language).is_some()
+    };
+    (0..tokens.len())
+        .any(is_time)
+        .then(|| mentions::choose(&time::TimeGrammar(vocabulary), &tokens, ""))?
 }

@@ -31,7 +31,9 @@ pub(crate) struct Vocabulary {
     pub(crate) no: Phrases,
     /// Phrases that mean yes only in a clause about nothing else: "right", but not "right now".
     pub(crate) agreement: Phrases,
-    /// The same for no.
+    /// Words other than stop words that may accompany a yes without changing it.
+    pub(crate) courtesies: Phrases,
+    /// Phrases that mean no only in a clause about nothing else.
     pub(crate) disagreement: Phrases,
     /// Phrases that lean towards yes, or towards no if they are negated.
     pub(crate) guess: Phrases,
@@ -52,9 +54,11 @@ pub(crate) struct Vocabulary {
     pub(crate) agent_verbs: Phrases,
     /// Phrases that ask for the question again.
     pub(crate) repeat: Phrases,
+    /// Phrases that ask for time, or the beginnings of such a clause.
+    pub(crate) wait: Phrases,
     /// Words other than stop words that may accompany a command.
     pub(crate) command_fillers: Phrases,
-    /// The two commands as the engine should write them.
+    /// The commands "agent" and "repeat" as the engine should write them.
     pub(crate) command_hints: Phrases,
     /// Words that negate.
     pub(crate) negations: Phrases,
@@ -109,6 +113,12 @@ pub(crate) struct Vocabulary {
     pub(crate) ordinals: NumberTable,
     /// Words that may accompany such a position.
     pub(crate) choice_fillers: Phrases,
+    /// Words that stand for their first letter, besides those of the NATO alphabet.
+    pub(crate) spelling_alphabet: Phrases,
+    /// Phrases between a letter and its example, as in "M as in Mike".
+    pub(crate) spelling_examples: Phrases,
+    /// Phrases between two spelled words.
+    pub(crate) spelling_spaces: Phrases,
 }
 
 /// A list of words or phrases.
@@ -141,6 +151,7 @@ impl Vocabulary {
             yes: take("yes"),
             no: take("no"),
             agreement: take("agreement"),
+            courtesies: take("courtesies"),
             disagreement: take("disagreement"),
             guess: take("guess"),
             doubt: take("doubt"),
@@ -152,6 +163,7 @@ impl Vocabulary {
             supervisor: take("supervisor"),
             agent_verbs: take("agent verbs"),
             repeat: take("repeat"),
+            wait: take("wait"),
             command_fillers: take("command fillers"),
             command_hints: take("command hints"),
 
@@ -182,6 +194,10 @@ impl Vocabulary {
             near_misses: NumberTable::of(&take("near misses")),
             ordinals: NumberTable::of(&take("ordinals")),
             choice_fillers: take("choice fillers"),
+
+            spelling_alphabet: take("spelling alphabet"),
+            spelling_examples: take("spelling examples"),
+            spelling_spaces: take("spelling spaces"),
         }
     }
 }

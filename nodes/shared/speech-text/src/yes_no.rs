@@ -40,6 +40,11 @@ pub(crate) struct Answers {
     pub(crate) found: Vec<Answer>,
     /// True if there is one answer and nothing casts doubt on it.
     pub(crate) is_clear: bool,
+    /// True if the answer would be a clear yes, except that further words follow. They may take it
+    /// back, as in "Okay, that amount is wrong".
+    pub(crate) is_yes_with_remainder: bool,
+    /// True if the caller has said "yes" itself, and not only a word such as "okay".
+    pub(crate) has_plain_yes: bool,
     /// True if the caller says that they do not know or did not understand.
     pub(crate) has_doubt: bool,
     /// True if a word such as "wrong" occurs, even in a clause that is no answer.
@@ -50,14 +55,17 @@ pub(crate) struct Answers {
 pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
     let mut answers = Answers::default();
     let mut has_objection = false;
+    let mut has_remainder = false;
     for clause in words.chunk_by(|_, next| next.boundary == Boundary::Word) {
         if language.vocabulary().questions.match_length(clause).is_some() {
             answers.has_doubt = true;
             continue;
         }
-        let kinds: Vec<Kind> =
-            classify(clause, language).into_iter().map(|(kind, _)| kind).collect();
+        let expressions = classify(clause, language);
+        has_remainder |= !is_courtesy(clause, &expressions, language);
+        let kinds: Vec<Kind> = expressions.into_iter().map(|(kind, _)| kind).collect();
         let has = |kind| kinds.contains(&kind);
+        answers.has_plain_yes |= has(Kind::Plain(Answer::Yes));
         answers.has_doubt |= has(Kind::Doubt);
         answers.has_disagreement |= has(Kind::Disagreement);
         has_objection |= has(Kind::Objection);
@@ -84,9 +92,24 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
         // "Yes, I don't want that" contradicts itself, but "no, I don't want that" does not.
         has_objection |= is_negated;
     }
-    let is_contradicted = has_objection && answers.found == [Answer::Yes];
+
+    let is_yes = answers.found == [Answer::Yes];
+    let is_contradicted = is_yes && (has_objection || answers.has_disagreement);
     answers.is_clear &= answers.found.len() == 1 && !answers.has_doubt && !is_contradicted;
+    answers.is_yes_with_remainder = answers.is_clear && is_yes && has_remainder;
+    answers.is_clear &= !answers.is_yes_with_remainder;
     answers
+}
+
+/// Returns true if all words of a clause that are no part of an answer are courtesies.
+fn is_courtesy(clause: &[Word], expressions: &[(Kind, usize)], language: Language) -> bool {
+    let (mut position, mut courtesy_end) = (0, 0);
+    expressions.iter().all(|(kind, length)| {
+        let courtesy = language.vocabulary().courtesies.match_length(&clause[position..]);
+        courtesy_end = courtesy_end.max(position + courtesy.unwrap_or(0));
+        position += length;
+        *kind != Kind::Content || position <= courtesy_end
+    })
 }
 
 /// Returns the words after the yes or no with which an utterance begins, such as "I need support"
@@ -169,6 +192,13 @@ fn classify(mut clause: &[Word], language: Language) -> Vec<(Kind, usize)> {
             // "I do" is an answer only at the end of a clause, unlike in "I do need that".
             Some((length, Kind::Agreement))
                 if matches!(first.text.as_str(), "i" | "it") && length < clause.len() =>
+            {
+                (1, Kind::StopWord)
+            }
+            // "I am fine" declines, but "I am fine with that" agrees.
+            Some((length, Kind::Disagreement))
+                if clause.get(length).is_some_and(|next| next.text == "with")
+                    && matches!(first.text.as_str(), "i" | "we") =>
             {
                 (1, Kind::StopWord)
             }

@@ -34,7 +34,7 @@ pub struct JobKind {
     /// The most rounds that one worker runs at once.
     pub rounds_max: usize,
     /// How many of those one tenant leaves to the others (ADR 0111).
-    pub(crate) reserve: usize,
+    pub reserve: usize,
     /// How often a worker looks for due jobs.
     pub(crate) poll_ms: u64,
     /// The time from the start of a successful round to the next one.
@@ -141,7 +141,7 @@ pub static KINDS: [JobKind; 16] = [
         run: |round| Box::pin(refresh_manifests(round)),
         ..HISTORY_RETENTION
     },
-    // A worker sends two of a tenant's requests to its engine at a time, while a third round prepares.
+    // A worker derives its own limit on the rounds from `--stt-backlog-concurrency`.
     JobKind {
         id: Id::Transcription,
         name: "transcription",

@@ -4,9 +4,9 @@
 //!   limit has passed without an answer. The first transcript wins.
 //! - The last engine gets a live request a second time after status 429 or 5xx, or a broken
 //!   connection.
-//! - Live requests never wait for background requests. Background requests start only while no live
-//!   request is in flight, and respect `Retry-After`.
-//! - Each tenant gets a fair share of the live requests and of the background requests.
+//! - Callers' answers, the turns of live transcripts and the backlog each have their own limit on
+//!   concurrent requests, so none of them waits for another. The last two respect `Retry-After`.
+//! - Each tenant gets a fair share of each limit.
 
 mod command_engine;
 mod config;
@@ -31,10 +31,7 @@ use std::{
 use audio::{AudioClip, SAMPLE_RATE_HZ};
 use fair_share::{FairSemaphore, Limits, current_tenant};
 use health::DependencyKind;
-use tokio::{
-    sync::watch,
-    time::{Instant, sleep, timeout},
-};
+use tokio::time::{Instant, sleep, timeout};
 
 pub use self::config::SttConfig;
 use self::{command_engine::CommandEngine, embeddings::IntentEmbeddings, http_engine::HttpEngine};
@@ -46,14 +43,19 @@ const LIVE_TIMEOUT: Duration = Duration::from_secs(6);
 const LIVE_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Time limit for a background request, to which twice the duration of the audio is added.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
-/// The concurrent background requests. Further requests wait.
-const BACKGROUND_REQUESTS: Limits = Limits::new(2, 4);
+/// Time limit for a turn of a live transcript, once it has its place in the engine.
+const TURN_TIMEOUT: Duration = Duration::from_secs(30);
+/// The default of `--stt-backlog-concurrency`.
+const BACKLOG_REQUESTS_MAX: usize = 2;
+/// The defaults of `--stt-turn-concurrency` for a command and for a service.
+const TURN_PROCESSES_MAX: usize = 4;
+const TURN_HTTP_REQUESTS_MAX: usize = 32;
 /// The default of `--stt-concurrency` for a command, each of whose requests starts a process.
 const LIVE_PROCESSES_MAX: usize = 16;
 /// The default of `--stt-concurrency` for a service. It leaves the limit to the nodes.
 const LIVE_HTTP_REQUESTS_MAX: usize = 1_024;
-/// The live requests that other tenants can send to an engine beyond `--stt-concurrency`.
-const RESERVED_LIVE_REQUESTS: usize = 4;
+/// The requests that other tenants can send to an engine beyond each of those limits.
+const RESERVED_REQUESTS: usize = 4;
 /// Maximum number of times that a background request is sent to an engine that answers 429.
 const RATE_LIMITED_ATTEMPTS_MAX: usize = 3;
 /// The longest `Retry-After` that a background request waits for. It fails on a longer one.
@@ -67,11 +69,22 @@ const HINT_CHARS_MAX: usize = 800;
 /// Maximum size of an engine's response in bytes.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
-/// Whether a caller is waiting for a transcript.
+/// Who is waiting for a transcript.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SttPriority {
+    /// A caller in an IVR flow.
     Live,
+    /// An agent who reads a live transcript.
+    Turn,
     Background,
+}
+
+/// The flags that limit one tenant's concurrent requests of each priority.
+#[derive(Debug, Clone, Copy, Default)]
+struct Concurrency {
+    live: Option<NonZeroU16>,
+    turns: Option<NonZeroU16>,
+    backlog: Option<NonZeroU16>,
 }
 
 /// Audio to transcribe.
@@ -112,9 +125,9 @@ struct SttEngineInner {
     primary: Backend,
     fallback: Option<Backend>,
     embeddings: Option<Arc<IntentEmbeddings>>,
-    /// The number of live requests in flight.
-    live_requests: watch::Sender<usize>,
+    turn_permits: FairSemaphore,
     background_permits: FairSemaphore,
+    backlog_requests_max: usize,
     live_timeout: Duration,
     metrics: SttMetrics,
 }
@@ -146,29 +159,34 @@ struct EncodedRequest {
     priority: SttPriority,
 }
 
-/// Counts a live request until it ends or is cancelled.
-struct LiveRequestGuard<'a>(&'a watch::Sender<usize>);
-
 impl SttEngine {
     fn new(
         primary: Transport,
         fallback: Option<Transport>,
         embeddings: Option<Arc<IntentEmbeddings>>,
         live_timeout: Duration,
-        concurrency: Option<NonZeroU16>,
+        concurrency: Concurrency,
         metrics: SttMetrics,
     ) -> Self {
+        let turns_max = match primary {
+            Transport::Command(_) => limit(concurrency.turns, TURN_PROCESSES_MAX),
+            Transport::Http(_) => limit(concurrency.turns, TURN_HTTP_REQUESTS_MAX),
+        };
+        let backlog_requests_max = limit(concurrency.backlog, BACKLOG_REQUESTS_MAX);
+        let permits = |name, max| FairSemaphore::new(name, Limits::new(max, RESERVED_REQUESTS));
+
         let health = metrics.health.clone();
         let backend = |name, transport| {
             health.declare(DependencyKind::SpeechToText.named(name));
-            Backend::new(name, transport, concurrency)
+            Backend::new(name, transport, concurrency.live)
         };
         Self(Arc::new(SttEngineInner {
             primary: backend("primary", primary),
             fallback: fallback.map(|transport| backend("fallback", transport)),
             embeddings,
-            live_requests: watch::Sender::new(0),
-            background_permits: FairSemaphore::new("stt_background_requests", BACKGROUND_REQUESTS),
+            turn_permits: permits("stt_turn_requests", turns_max),
+            background_permits: permits("stt_background_requests", backlog_requests_max),
+            backlog_requests_max,
             live_timeout,
             metrics,
         }))
@@ -182,22 +200,28 @@ impl SttEngine {
         if request.samples.len() > AUDIO_SECONDS_MAX * SAMPLE_RATE_HZ as usize {
             return Err(SttError::AudioTooLong);
         }
-        match request.priority {
-            SttPriority::Live => {
-                let _guard = LiveRequestGuard::new(&self.0.live_requests);
-                self.ask_engines(&EncodedRequest::new(request), self.0.live_timeout).await
-            }
+
+        // Acquiring a permit cannot fail, because the queues have no limit of their own.
+        let tenant = current_tenant();
+        let _permit = match request.priority {
+            SttPriority::Live => None,
+            SttPriority::Turn => Some(self.0.turn_permits.acquire(&tenant).await),
+            SttPriority::Background => Some(self.0.background_permits.acquire(&tenant).await),
+        };
+        let request = EncodedRequest::new(request);
+        let limit = match request.priority {
+            SttPriority::Live => self.0.live_timeout,
+            SttPriority::Turn => TURN_TIMEOUT,
             SttPriority::Background => {
-                // Acquiring a permit cannot fail, because the queue has no limit of its own.
-                let _permit = self.0.background_permits.acquire(&current_tenant()).await;
-                timeout(BACKGROUND_TIMEOUT, self.live_requests_ended())
-                    .await
-                    .map_err(|_| SttError::Busy)?;
-                let request = EncodedRequest::new(request);
-                let limit = BACKGROUND_TIMEOUT + Duration::from_millis(2 * request.duration_ms);
-                self.ask_engines(&request, limit).await
+                BACKGROUND_TIMEOUT + Duration::from_millis(2 * request.duration_ms)
             }
-        }
+        };
+        self.ask_engines(&request, limit).await
+    }
+
+    /// Returns how many of a tenant's background requests the engine gets at once.
+    pub(crate) fn backlog_requests_max(&self) -> usize {
+        self.0.backlog_requests_max
     }
 
     async fn ask_engines(
@@ -249,7 +273,6 @@ impl SttEngine {
             if !delay.is_zero() {
                 sleep(delay).await;
             }
-            self.live_requests_ended().await;
             match self.send(backend, request).await {
                 Err(SttError::RateLimited(_)) => {}
                 result => return result,
@@ -287,7 +310,7 @@ impl SttEngine {
         // A request that is cancelled early, for example by a hang-up, says nothing about the engine.
         let threshold = match request.priority {
             SttPriority::Live => self.0.live_timeout / 3,
-            SttPriority::Background => BACKGROUND_TIMEOUT / 3,
+            SttPriority::Turn | SttPriority::Background => BACKGROUND_TIMEOUT / 3,
         };
         let dependency = DependencyKind::SpeechToText.named(backend.name);
         let timeout_guard = self.0.metrics.health.watch_timeout(dependency, threshold);
@@ -307,16 +330,13 @@ impl SttEngine {
         }
         result
     }
-
-    async fn live_requests_ended(&self) {
-        let _ = self.0.live_requests.subscribe().wait_for(|count| *count == 0).await;
-    }
 }
 
 impl SttPriority {
     const fn name(self) -> &'static str {
         match self {
             Self::Live => "live",
+            Self::Turn => "turn",
             Self::Background => "background",
         }
     }
@@ -324,12 +344,11 @@ impl SttPriority {
 
 impl Backend {
     fn new(name: &'static str, transport: Transport, concurrency: Option<NonZeroU16>) -> Self {
-        let requests_max = match (concurrency, &transport) {
-            (Some(requests), _) => requests.get().into(),
-            (None, Transport::Command(_)) => LIVE_PROCESSES_MAX,
-            (None, Transport::Http(_)) => LIVE_HTTP_REQUESTS_MAX,
+        let requests_max = match transport {
+            Transport::Command(_) => limit(concurrency, LIVE_PROCESSES_MAX),
+            Transport::Http(_) => limit(concurrency, LIVE_HTTP_REQUESTS_MAX),
         };
-        let limits = Limits::new(requests_max, RESERVED_LIVE_REQUESTS);
+        let limits = Limits::new(requests_max, RESERVED_REQUESTS);
         let live_permits = FairSemaphore::new("stt_live_requests", limits);
         Self { name, transport, live_permits, suspended_until: Mutex::new(Instant::now()) }
     }
@@ -363,15 +382,6 @@ impl EncodedRequest {
     }
 }
 
-impl<'a> LiveRequestGuard<'a> {
-    fn new(count: &'a watch::Sender<usize>) -> Self {
-        count.send_modify(|count| *count += 1);
-        Self(count)
-    }
-}
-
-impl Drop for LiveRequestGuard<'_> {
-    fn drop(&mut self) {
-        self.0.send_modify(|count| *count -= 1);
-    }
+fn limit(flag: Option<NonZeroU16>, default: usize) -> usize {
+    flag.map_or(default, |requests| requests.get().into())
 }

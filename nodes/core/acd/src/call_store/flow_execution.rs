@@ -52,6 +52,8 @@ pub(crate) struct FlowExecution {
     pub(crate) bot: Option<Box<VoiceBotStream>>,
     /// The state of speech recognition, once a step that accepts speech has asked its question.
     pub(crate) speech: Option<Box<SpeechInput>>,
+    /// The readings of the time that the caller gave together with the latest date.
+    pub(crate) mentioned_times: Vec<String>,
     /// The steps that wait for a sub-flow to return, outermost first.
     pub(crate) callers: Vec<CallingStep>,
     /// The time at which the latest sub-flow began.
@@ -241,6 +243,10 @@ pub(crate) struct SpeechInput {
     pub(crate) noises: u8,
     /// True after the engine has failed. The step then accepts only DTMF.
     pub(crate) is_dtmf_only: bool,
+    /// The number of times that the engine has failed at this step. Before cluster version 16, it is 0.
+    pub(crate) failures: u8,
+    /// True while the step listens in silence, because the caller has asked it to wait.
+    pub(crate) is_waiting: bool,
 }
 
 /// The settings that applied when a gateway was told to listen. They keep its order unchanged.
@@ -250,6 +256,8 @@ pub(crate) struct DialogueContext {
     pub(crate) today: String,
     /// The contact centre's country.
     pub(crate) country: String,
+    /// True if the caller can ask the step to wait.
+    pub(crate) accepts_wait: bool,
 }
 
 /// A valid answer that a caller has spoken, or has entered for a slot.

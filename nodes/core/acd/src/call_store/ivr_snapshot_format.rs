@@ -33,6 +33,7 @@ stored! {
         callers: repeated message<SavedCallingStep> = 990, // Since cluster version 16.
         called_at: uint64 = 991 as time, // Since cluster version 16.
         instant_calls: uint32 = 992, // Since cluster version 16.
+        mentioned_times: repeated string = 1000, // Since cluster version 16.
     }
     save(row) {
         jumped_at: uint64 = 9 as time => row.jumps.0,
@@ -63,6 +64,8 @@ stored! {
         noises: uint32 = 5,
         is_dtmf_only: bool = 6,
         dialogue: optional message<SavedDialogueContext> = 7, // Since cluster version 15.
+        failures: uint32 = 1000, // Since cluster version 16.
+        is_waiting: bool = 1001, // Since cluster version 16.
     }
 }
 
@@ -70,6 +73,7 @@ stored! {
     DialogueContext as SavedDialogueContext {
         today: string = 1,
         country: string = 2,
+        accepts_wait: bool = 1000, // Since cluster version 16.
     }
 }
 

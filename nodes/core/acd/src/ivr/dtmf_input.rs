@@ -128,6 +128,12 @@ fn append_digit(cx: &mut Context, key: CallKey, digit: char) {
 
 /// Handles the timeout for the first digit, or the inter-digit timeout.
 pub(super) fn input_timed_out(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Question) {
+    let speech = cx.calls.execution_mut(key).speech.as_deref_mut();
+    if speech.is_some_and(|speech| std::mem::take(&mut speech.is_waiting)) {
+        // The caller has asked for time, so the question is repeated without using an attempt.
+        return cx.calls.set_reading_back(key, true);
+    }
+
     let pause_ends_entry = cx.has_dtmf_rules() || !question.keep.is_empty();
     if !pause_ends_entry || cx.calls.execution_mut(key).typed.is_empty() {
         return handle_invalid_input(cx, key, question);
@@ -150,6 +156,9 @@ pub(super) fn handle_invalid_input(
     if std::mem::take(&mut execution.is_typed_ahead) {
         // The caller has not heard the question yet, so this was not an attempt.
         return;
+    }
+    if let Some(speech) = execution.speech.as_deref_mut().filter(|speech| speech.failures == 1) {
+        speech.is_dtmf_only = false;
     }
     execution.tries = execution.tries.saturating_add(1);
     if u32::from(execution.tries) < question.tries {

@@ -27,7 +27,7 @@ pub(super) fn is_valid(question: &Question, value: &str, today: &str) -> bool {
                     DateRange::Unspecified => true,
                 }
         }
-        Some(SlotType::Time) => is_normal_form("time", value),
+        Some(SlotType::Time) => is_time(value),
         Some(SlotType::Amount) => {
             let (whole, fraction) = value.split_once('.').unwrap_or((value, "00"));
             (1..=AMOUNT_DIGITS_MAX).contains(&whole.len())
@@ -57,6 +57,7 @@ pub(super) fn keyed_values(
         return Vec::new();
     }
     match slot_type(question) {
+        Some(SlotType::Date) if question.require_year && keys.len() == "DDMM".len() => Vec::new(),
         Some(SlotType::Date) => keyed_dates(keys, today, question.dates(), country == "US"),
         Some(SlotType::Time) => keyed_times(keys),
         Some(SlotType::Amount) => keyed_amount(keys).into_iter().collect(),
@@ -91,6 +92,11 @@ pub(super) fn read_back_parts(question: &Question, value: &str, country: &str) -
         }
     };
     vec!["did-you-mean".to_owned(), part]
+}
+
+/// Returns true for a time of day in the form `14:30`.
+pub(super) fn is_time(value: &str) -> bool {
+    is_normal_form("time", value)
 }
 
 /// Returns true for a day that exists, in the form `2027-03-02`.

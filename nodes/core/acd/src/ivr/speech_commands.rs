@@ -1,4 +1,5 @@
-//! Executes the commands that a caller can give at any question that listens: "agent" and "repeat".
+//! Executes the commands that a caller can give at any question that listens: "agent", "repeat"
+//! and "wait".
 
 use std::borrow::Cow;
 
@@ -26,6 +27,10 @@ pub(super) fn execute_command(
 ) {
     match command {
         SpeechCommand::Agent => request_agent(cx, key, question),
+        SpeechCommand::Wait if cx.calls.use_repeat(key) => {
+            cx.calls.speech_mut(key).is_waiting = true
+        }
+        SpeechCommand::Wait => handle_invalid_input(cx, key, question),
         SpeechCommand::Repeat | SpeechCommand::Unspecified => ask_again(cx, key, question),
     }
 }

@@ -164,6 +164,7 @@ pub(super) fn interrupt_speech_with_key(
         return false;
     }
     cx.calls.stop_listening(key);
+    cx.calls.speech_mut(key).is_waiting = false;
     let (now, is_yes_or_no) = (cx.now, cx.calls[key].is_confirmation_key(digit));
     let is_playing = cx.calls.execution_mut(key).stage == IvrStepStage::PlayingPrompt;
     let confirmation = &mut cx.calls.speech_mut(key).confirmation;

@@ -9,7 +9,11 @@ use crate::dtmf_rules::slot_type;
 /// Returns the grammar of a question's first attempt. A date slot also needs `today`.
 #[must_use]
 pub fn question_grammar(question: &Question, language: &str) -> SpeechGrammar {
-    SpeechGrammar { accepts_commands: true, ..answer_grammar(question, language) }
+    SpeechGrammar {
+        accepts_commands: true,
+        accepts_wait: true,
+        ..answer_grammar(question, language)
+    }
 }
 
 /// Returns the grammar of the utterance that a step listens for.
@@ -19,6 +23,7 @@ pub(super) fn current_grammar(question: &Question, speech: &SpeechInput) -> Spee
         (Some(dialogue), _) => SpeechGrammar {
             today: dialogue.today.clone(),
             country: dialogue.country.clone(),
+            accepts_wait: dialogue.accepts_wait,
             offered_answer: offer.unwrap_or_default().to_owned(),
             ..question_grammar(question, &speech.language)
         },
@@ -47,6 +52,7 @@ fn answer_grammar(question: &Question, language: &str) -> SpeechGrammar {
     if let Some(slot_type) = slot_type(question) {
         grammar.set_slot_type(slot_type);
         grammar.prefers_past = question.dates() == DateRange::Past;
+        grammar.requires_year = question.require_year;
         if slot_type == SlotType::Choice {
             grammar.intents = question.choices.iter().map(choice_intent).collect();
         }

@@ -15,13 +15,15 @@ use super::dtmf_input::{end_entry, handle_invalid_input};
 use super::flow_steps::{follow_branch, take_fallback};
 use super::prompt_playback::play_flow_parts;
 use super::secret_dtmf_input::is_handling_secret;
-use super::slot_input::{offer_value, today};
+use super::slot_input::{note_mentioned_times, offer_mentioned_time, offer_value, today};
 use super::speech_commands::{ask_again, execute_command};
 use super::speech_confirmation::{
     NO, YES, accepts_spoken_reply, answer_confirmation, begin_confirmation, question_parts,
 };
 use super::speech_grammar::{current_grammar, digit_range};
-use super::{HasIvr, IvrHooks, IvrStore, await_stage, continue_flow, flow_definition, steps};
+use super::{
+    HasIvr, IvrHooks, IvrStore, await_digit, await_stage, continue_flow, flow_definition, steps,
+};
 use crate::call_store::{Call, CallLeg, CallStore, DialogueContext, IvrStepStage, SpokenAnswer};
 use crate::commands::{CommandAccepted, CommandReply};
 use crate::config_document::{Documents, action};
@@ -34,6 +36,8 @@ use crate::{announcements, caller_details};
 /// How long a step waits for a result after speech has begun. It covers the longest utterance (15
 /// seconds) and the gateway's timeout for the engine.
 const RESULT_TIMEOUT_MS: u64 = 25_000;
+/// How long a step listens in silence after the caller has asked it to wait.
+const WAIT_MS: u64 = 20_000;
 /// The number of noises that use no attempt. After them, barge-in is disabled for the step, so that
 /// a caller on a noisy line hears the whole prompt.
 const FREE_NOISES_MAX: u8 = 2;
@@ -59,6 +63,12 @@ pub(super) fn ask_for_speech(cx: &mut Context<impl IvrHooks>, key: CallKey, ques
     debug_assert!(!question.secret, "a secret must never reach the speech engine");
 
     cx.calls.stop_listening(key);
+    if cx.calls.speech_mut(key).is_waiting {
+        start_listening(cx, key);
+        return await_digit(cx, key, WAIT_MS);
+    }
+    offer_mentioned_time(cx, key, question);
+
     let notice = std::mem::take(&mut cx.calls.speech_mut(key).notice);
     let mut parts = question_parts(cx, key, question);
     if !notice.is_empty() {
@@ -81,8 +91,12 @@ pub(super) fn start_listening(cx: &mut Context, key: CallKey) {
         return;
     }
     let language = spoken_language(cx, call);
-    let dialogue = (Feature::SpeechDialogue.is_enabled(cx.cluster_version))
-        .then(|| DialogueContext { today: today(cx), country: cx.centre.country.clone() });
+    let dialogue =
+        Feature::SpeechDialogue.is_enabled(cx.cluster_version).then(|| DialogueContext {
+            today: today(cx),
+            country: cx.centre.country.clone(),
+            accepts_wait: Feature::PatientSpeech.is_enabled(cx.cluster_version),
+        });
     let attributes = cx.calls.attributes_mut(key);
     attributes.recognitions = attributes.recognitions.saturating_add(1);
     let number = attributes.recognitions;
@@ -211,6 +225,7 @@ fn handle_recognition(
     cx.calls.stop_listening(key);
     cx.calls.record_utterance(key, question, result);
     let speech = cx.calls.speech_mut(key);
+    let was_waiting = std::mem::take(&mut speech.is_waiting);
     let (is_confirming, is_dialogue) = (speech.confirmation.is_some(), speech.dialogue.is_some());
     match result.outcome() {
         RecognitionOutcome::Match | RecognitionOutcome::Uncertain
@@ -232,15 +247,32 @@ fn handle_recognition(
         RecognitionOutcome::Match | RecognitionOutcome::Uncertain | RecognitionOutcome::NoMatch => {
             reject_utterance(cx, key, question)
         }
-        RecognitionOutcome::NoSpeech if speech.noises < FREE_NOISES_MAX => speech.noises += 1,
+        RecognitionOutcome::NoSpeech if speech.noises < FREE_NOISES_MAX => {
+            speech.noises += 1;
+            speech.is_waiting = was_waiting;
+        }
         RecognitionOutcome::NoSpeech => handle_invalid_input(cx, key, question),
         RecognitionOutcome::EngineFailed | RecognitionOutcome::Unspecified => {
-            speech.is_dtmf_only = true;
-            "use-keypad".clone_into(&mut speech.notice);
-            if !is_confirming && !accepts_dtmf(question) {
-                take_fallback(cx, key);
-            }
+            handle_engine_failure(cx, key, question);
         }
+    }
+}
+
+/// Asks for keys instead of speech. After a single failure, the next attempt listens again.
+fn handle_engine_failure(cx: &mut Context<impl IvrHooks>, key: CallKey, question: &Question) {
+    let is_counted = Feature::PatientSpeech.is_enabled(cx.cluster_version);
+    let has_spoken = cx.calls.execution_mut(key).stage == IvrStepStage::AwaitingSpeech;
+    let speech = cx.calls.speech_mut(key);
+    speech.failures = speech.failures.saturating_add(is_counted.into());
+
+    let takes_keys = speech.confirmation.is_some() || accepts_dtmf(question);
+    if !takes_keys && has_spoken && speech.failures == 1 {
+        return "not-understood".clone_into(&mut speech.notice);
+    }
+    speech.is_dtmf_only = true;
+    "use-keypad".clone_into(&mut speech.notice);
+    if !takes_keys {
+        take_fallback(cx, key);
     }
 }
 
@@ -275,6 +307,7 @@ fn handle_match(
     result: &RecognitionResult,
 ) {
     if let Some(slot_type) = slot_type(question) {
+        note_mentioned_times(cx, key, result);
         let value = if slot_type == SlotType::Choice { &result.intent } else { &result.value };
         return offer_value(cx, key, question, vec![value.clone(), result.alternative.clone()]);
     }
@@ -320,9 +353,7 @@ impl CallStore {
         let is_reply = is_confirmation && [YES, NO].contains(&&*result.intent);
         let is_correction = is_confirmation && is_dialogue && is_answer && !is_reply;
         let intent = match result.command() {
-            command @ (SpeechCommand::Agent | SpeechCommand::Repeat) if is_dialogue => {
-                command.word()
-            }
+            command if is_dialogue && command != SpeechCommand::Unspecified => command.word(),
             _ if is_reply || is_correction || (is_answer && !is_confirmation) => {
                 result.intent.as_str()
             }
@@ -335,7 +366,8 @@ impl CallStore {
         let attributes = self.attributes_mut(key);
         let is_speech = result.outcome() != RecognitionOutcome::NoSpeech && !text.is_empty();
         let is_request = is_speech && (!is_confirmation || is_correction);
-        let is_repeat = is_dialogue && result.command() == SpeechCommand::Repeat;
+        let is_repeat =
+            is_dialogue && matches!(result.command(), SpeechCommand::Repeat | SpeechCommand::Wait);
         if is_request && !is_repeat && !question.intents.is_empty() {
             attributes.set_variable(TEXT_VARIABLE, &text, false);
         }

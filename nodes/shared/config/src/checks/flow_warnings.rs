@@ -84,6 +84,11 @@ fn variables_read(document: &Document) -> BTreeMap<String, String> {
     let steps = if let Some(Kind::Flow(flow)) = &document.kind { &flow.steps[..] } else { &[] };
     for (index, step) in steps.iter().enumerate() {
         let field = format!("steps[{index}]");
+        if let Some(StepKind::Ask(question)) = &step.kind
+            && !question.day.is_empty()
+        {
+            add(&question.day, &format!("{field}.day"));
+        }
         if let Some(StepKind::LookUp(lookup)) = &step.kind {
             let names = placeholders(&lookup.url).filter(|name| !CALL_FIELDS.contains(name));
             names.for_each(|name| add(name, &field));

@@ -96,6 +96,11 @@ impl<'c> DateGrammar<'c> {
     fn day_and_month<'a>(&self, tokens: &'a [Token]) -> Parsed<'a, DateFields> {
         let ((day, month), rest) = match tokens {
             [Ordinal(day), Ordinal(month @ 1..=12), rest @ ..] => ((*day, *month), rest),
+            [Ordinal(day), Number(Numeral { value: month @ 1..=12, .. }), rest @ ..]
+                if self.year_after_date(rest).0.is_some() =>
+            {
+                ((*day, *month), rest)
+            }
             _ => named_month(tokens)?,
         };
         let (year, rest) = self.year_after_date(rest);

@@ -1,6 +1,7 @@
 //! Removes the words around a name, an address or other free text. The rest keeps its spelling.
 
 use super::{
+    spelling::{self, WrittenWord},
     text_correction,
     vocabulary::{FreeTextWords, Vocabulary},
 };
@@ -18,9 +19,6 @@ const MAX_NAME_WORDS: usize = 3;
 /// The most words in an e-mail address such as `a.m.berg@example.co.uk`.
 const MAX_EMAIL_WORDS: usize = 6;
 
-/// Fewer single letters are more likely initials than a spelled word.
-const MIN_SPELLED_LETTERS: usize = 3;
-
 /// Returns the value in `text` on one line, or `None` if the caller gave none. If a value was
 /// `offered`, `text` is read as a correction of it.
 pub(super) fn clean(text: &str, vocabulary: &Vocabulary, offered: &str) -> Option<String> {
@@ -37,9 +35,9 @@ pub(super) fn clean(text: &str, vocabulary: &Vocabulary, offered: &str) -> Optio
         (0..all.len()).filter(|index| !is_hesitation(*index)).map(|it| all[it].clone()).collect();
 
     let (withdrawn, answer) = split_at_correction(&spoken, phrases);
-    let mut value = value_in(text, answer, phrases)?;
+    let mut value = value_in(text, answer, vocabulary)?;
     // A shorter second attempt, as in "12 Mill Road, no, 14", may correct only a part.
-    if let Some(first) = value_in(text, withdrawn, phrases)
+    if let Some(first) = value_in(text, withdrawn, vocabulary)
         && value.split(' ').count() < first.split(' ').count()
     {
         value = text_correction::apply(&first, &value)?;
@@ -50,7 +48,8 @@ pub(super) fn clean(text: &str, vocabulary: &Vocabulary, offered: &str) -> Optio
     (value.chars().count() <= MAX_TEXT_CHARS).then_some(value)
 }
 
-fn value_in(text: &str, answer: &[Word], phrases: &FreeTextWords) -> Option<String> {
+fn value_in(text: &str, answer: &[Word], vocabulary: &Vocabulary) -> Option<String> {
+    let phrases = &vocabulary.free_text;
     let value = without_closing(without_introduction(text, answer, phrases), phrases);
     let is_only = |list: &str| phrase_length(value, list) == Some(value.len());
     let is_objection = phrase_length(value, phrases.objections).is_some();
@@ -63,7 +62,7 @@ fn value_in(text: &str, answer: &[Word], phrases: &FreeTextWords) -> Option<Stri
     }
     let has_parts = subject_length(answer, phrases).is_some();
     let value = if has_parts { without_subjects(value, phrases) } else { value.to_vec() };
-    Some(with_spelling(text, &value, phrases)).filter(|it| it.chars().count() <= MAX_TEXT_CHARS)
+    Some(with_spelling(text, &value, vocabulary)).filter(|it| it.chars().count() <= MAX_TEXT_CHARS)
 }
 
 /// Returns the words before the first clause such as "no, wait", and those after the last one.
@@ -151,45 +150,35 @@ fn without_closing<'a>(mut words: &'a [Word], phrases: &FreeTextWords) -> &'a [W
     words
 }
 
-/// Joins letters at the end into a word. In "Ann Smith, S-M-Y-T-H", it replaces the similar word.
-fn with_spelling(text: &str, words: &[Word], phrases: &FreeTextWords) -> String {
-    let is_letter = |word: &&Word| {
-        let mut chars = text[word.range.clone()].chars();
-        chars.next().is_some_and(char::is_alphabetic) && chars.next().is_none()
-    };
-    let (said, letters) =
-        words.split_at(words.len() - words.iter().rev().take_while(is_letter).count());
-    if letters.len() < MIN_SPELLED_LETTERS {
-        return original_text(text, words);
-    }
-    let spelled: String = letters.iter().map(|letter| letter.text.as_str()).collect();
-    let capitalised: String = spelled
-        .chars()
-        .take(1)
-        .flat_map(char::to_uppercase)
-        .chain(spelled.chars().skip(1))
-        .collect();
-    if said.is_empty() {
-        return capitalised;
-    }
+/// Returns the words as they are written, with each spelled word in the place of the one that it
+/// spells. In "Ann Smith, that is S-M-Y-T-H", the clause before the letters is dropped too.
+fn with_spelling(text: &str, words: &[Word], vocabulary: &Vocabulary) -> String {
+    let (mut kept, mut rest) = (Vec::<WrittenWord>::new(), words);
+    while let [word, tail @ ..] = rest {
+        let Some((spelled, length)) = spelling::read(text, rest, vocabulary.language) else {
+            kept.push(WrittenWord::of(text, word));
+            rest = tail;
+            continue;
+        };
 
-    // Drop a clause such as "that is" before the letters.
-    let clause = said.iter().rposition(|word| word.boundary != Boundary::Word).unwrap_or(0);
-    let is_introduction =
-        clause > 0 && without_introduction(text, &said[clause..], phrases).is_empty();
-    let said = if is_introduction { &said[..clause] } else { said };
-    let similarity = |word: &Word| strsim::normalized_levenshtein(&word.text, &spelled);
-    match said.iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b))) {
-        Some(word) if word.text == spelled => original_text(text, said),
-        Some(word) if similarity(word) >= 0.5 => {
-            original_text(text, said).replacen(&text[word.range.clone()], &capitalised, 1)
+        let start = words.len() - rest.len();
+        let clause = words[..start].iter().rposition(|word| word.boundary != Boundary::Word);
+        let lead_in = clause.filter(|clause| *clause > 0).map(|clause| &words[clause..start]);
+        if let Some(lead_in @ [first, ..]) = lead_in
+            && without_introduction(text, lead_in, &vocabulary.free_text).is_empty()
+        {
+            kept.retain(|word| word.range.start < first.range.start);
         }
-        _ => original_text(text, words),
+        if !spelled.apply(&mut kept) {
+            kept.extend(rest[..length].iter().map(|word| WrittenWord::of(text, word)));
+        }
+        rest = &rest[length..];
     }
+    original_text(text, &kept)
 }
 
 /// Returns `words` as they are written in `text`, with the punctuation between them.
-fn original_text(text: &str, words: &[Word]) -> String {
+fn original_text(text: &str, words: &[WrittenWord]) -> String {
     let mut original = String::new();
     let mut end = words.first().map_or(0, |word| word.range.start);
     // The parts of a contraction share one range.
@@ -197,7 +186,7 @@ fn original_text(text: &str, words: &[Word]) -> String {
         let Some(gap) = text.get(end..word.range.start) else { continue };
         // A gap with letters has words that were removed, and their commas go with them.
         original.push_str(if gap.contains(char::is_alphanumeric) { " " } else { gap });
-        original.push_str(&text[word.range.clone()]);
+        original.push_str(&word.text);
         end = word.range.end;
     }
     let parts = original.split(|c: char| c.is_whitespace() || c.is_control());

@@ -37,6 +37,10 @@ pub(super) fn tokens(text: &str, vocabulary: &Vocabulary) -> Vec<Token> {
         {
             *last = Token::Ordinal(digits.value);
             rest = &rest[1..];
+        } else if piece.is_suffix && piece.text == "h" {
+            // Engines write "14h20" in every language.
+            tokens.push(Token::OClock);
+            rest = &rest[1..];
         } else if let Some((meaning, length)) = longest_phrase(rest, vocabulary) {
             tokens.extend(meaning);
             rest = &rest[length..];

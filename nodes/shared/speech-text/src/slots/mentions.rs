@@ -98,6 +98,7 @@ fn scan<G: Grammar>(grammar: &G, tokens: &[Token]) -> Vec<Mention<G::Fields>> {
     // The number of tokens before the end of the last phrase, and before the end of any phrase.
     let (mut mention_end, mut phrase_end) = (None, 0);
     let mut position = 0;
+    let mut has_unused_number = false;
 
     while let rest @ [token, ..] = &tokens[position..] {
         let Some((phrase, tail)) = grammar.phrase(rest) else {
@@ -129,13 +130,19 @@ fn scan<G: Grammar>(grammar: &G, tokens: &[Token]) -> Vec<Mention<G::Fields>> {
             Phrase::Explicit(fields) => (fields, false, false),
             Phrase::Bare(fields) => (fields, true, false),
             Phrase::Unusable => (G::Fields::default(), false, true),
-            Phrase::Unrelated => continue,
+            Phrase::Unrelated => {
+                has_unused_number = matches!(&rest[..rest.len() - tail.len()], [Number(_)]);
+                continue;
+            }
         };
         mention_end = Some(position);
 
         // A limit such as "after three" and a range such as "two to four" name no single value.
         is_unusable |= matches!(preceding, [.., Before | After | Vague | Minus]);
         is_unusable |= tail.starts_with(&[OrMore]);
+        // The unknown word in "14 x 20" may join the numbers, so the second is no value by itself.
+        let follows_number = std::mem::take(&mut has_unused_number) && preceding == [Other];
+        is_unusable |= is_bare && follows_number;
         let mut mention = Mention { fields, link, is_bare, is_negated, is_unusable };
         if let Some(last) = mentions.last_mut() {
             let is_range = matches!(skip(preceding, Pause), [To | Separator('-')])
@@ -147,6 +154,14 @@ fn scan<G: Grammar>(grammar: &G, tokens: &[Token]) -> Vec<Mention<G::Fields>> {
                 last.is_negated && link == Link::Alternative && is_adjacent && preceding == [Or];
         }
         if !(is_open && mentions.last_mut().is_some_and(|last| absorb::<G>(last, mention))) {
+            // A number directly after a value belongs to it in a way that no phrase explains.
+            if let Some(last) = mentions.last_mut()
+                && is_bare
+                && is_adjacent
+                && preceding.is_empty()
+            {
+                (last.is_unusable, mention.is_unusable) = (true, true);
+            }
             mentions.push(mention);
         }
         (link, is_open) = (Link::Plain, true);

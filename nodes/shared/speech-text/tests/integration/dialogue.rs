@@ -9,7 +9,7 @@ use crate::{
 };
 
 fn with_commands(grammar: SpeechGrammar) -> SpeechGrammar {
-    SpeechGrammar { accepts_commands: true, ..grammar }
+    SpeechGrammar { accepts_commands: true, accepts_wait: true, ..grammar }
 }
 
 fn offering(answer: &str, grammar: SpeechGrammar) -> SpeechGrammar {
@@ -28,7 +28,7 @@ fn confirmation_of_an_intent_accepts_a_correction() {
         &offering("billing", english()),
         "support: No, I need support | Support | no I need support | No, that's wrong, it's broken
          support?: Not billing, support | no support | Yes, but I also need support
-         yes: Yes | Yes, billing | Billing | my invoice | I think so | Uh-huh | Yes, the invoice is broken
+         yes: Yes | Yes, billing | Billing | my invoice | I think so | Uh-huh
          no: No | No, not billing | No, that's wrong | No, I want to know the weather
          no?: Not billing
          yes?: Probably | Yes, but not today | Billing is wrong
@@ -175,8 +175,8 @@ fn intent_of_the_menu_takes_precedence_over_a_command() {
 #[test]
 fn remark_is_not_free_text() {
     let text = |language: &str| SpeechGrammar { language: language.into(), ..slot(SlotType::Text) };
-    check(&text("en"), "-: Why do you need that? | Hold on a second");
-    check(&text("de"), "-: Moment mal");
+    check(&text("en"), "-: Why do you need that?\n!wait: Hold on a second");
+    check(&text("de"), "!wait: Moment mal");
     check(
         &offering("Ana", text("en")),
         "yes: Spot on\nno: No, with two Ns | No, you misheard me\nAnna: No, Anna, thank you",
@@ -227,4 +227,119 @@ fn doubt_of_the_engine_requires_a_confirmation() {
     assert_eq!(outcome(&english(), "billing"), RecognitionOutcome::Uncertain);
     assert_eq!(outcome(&digits_grammar("en", 1, 1), "five"), RecognitionOutcome::Uncertain);
     assert_eq!(outcome(&offering("billing", english()), "yes"), RecognitionOutcome::Match);
+}
+
+#[test]
+fn yes_is_clear_only_if_the_rest_agrees_or_is_a_courtesy() {
+    let yes_or_no = |language| grammar(language, &[("yes", &[]), ("no", &[])]);
+    let with_remainders = [
+        (
+            "en",
+            "Okay, that amount is wrong.|Okay, make that 14 Mill Road.|Okay, what does that cost?",
+        ),
+        ("en", "I'm good, thanks.|Okay, I want to keep my contract.|Right, so I moved last week."),
+        (
+            "en",
+            "Sure, if it's free.|Yeah, my wife handles that.|Fine, forget it.|Great, now it hung up.",
+        ),
+        ("de", "Okay, der Betrag ist falsch.|Gut, was kostet das?|Ja, also eigentlich anders."),
+        ("ru", "Так, секундочку.|Хорошо, а сколько это стоит?"),
+        ("fr", "D'accord, le montant est faux.|Bon, combien ça coûte ?"),
+        ("es", "Vale, el importe está mal.|Bueno, ¿cuánto cuesta?"),
+    ];
+    for (language, replies) in with_remainders {
+        let in_language = |grammar| SpeechGrammar { language: language.into(), ..grammar };
+        let grammars = [
+            yes_or_no(language),
+            offering("cancel", grammar(language, &[("cancel", &["cancel my contract"])])),
+            offering("25", in_language(slot(SlotType::Amount))),
+            offering("12 Mill Road", in_language(slot(SlotType::Text))),
+        ];
+        for (grammar, reply) in
+            grammars.iter().flat_map(|it| replies.split('|').map(move |reply| (it, reply)))
+        {
+            assert_ne!(crate::summary(grammar, reply), "yes", "{reply}");
+        }
+    }
+
+    check(
+        &yes_or_no("en"),
+        "yes: Yes, thank you very much. | Okay, that works for me. | Yes, that's what I said. | Yes, sir.
+         yes: Yes, I'm fine with that. | Yeah, that would be great, thanks.
+         no: I'm good, thanks. | No, I'm fine.",
+    );
+    check(&yes_or_no("de"), "yes: Ja, vielen Dank. | Ja, das passt so.");
+    check(&offering("25", slot(SlotType::Amount)), "yes: Okay, twenty-five.");
+    check(
+        &offering("12 Mill Road", slot(SlotType::Text)),
+        "14 Mill Road?: Okay, make that 14 Mill Road.\nyes: Yes, 12 Mill Road.",
+    );
+}
+
+#[test]
+fn caller_can_ask_for_time_at_every_kind_of_question() {
+    let slots = [SlotType::Date, SlotType::Time, SlotType::Amount, SlotType::Text].map(slot);
+    let others = [english(), offering("billing", english()), digits_grammar("en", 1, 1)];
+    for grammar in slots.into_iter().chain(others.map(with_commands)) {
+        check(
+            &grammar,
+            "!wait: Hold on, let me get my calendar. | Just a second. | One moment. | One minute, please.
+             !wait: Okay, give me a second. | Um, let me think. | Bear with me.",
+        );
+    }
+    check(
+        &slot(SlotType::Date),
+        "2027-03-02: Hold on, Tuesday. | Let me see, tomorrow. | The second.",
+    );
+    check(&with_commands(english()), "billing: Let me check my invoice.");
+    check(&with_commands(german()), "!wait: Einen Moment, ich hole meinen Kalender.");
+    check(&with_commands(russian()), "!wait: Так, секундочку. | Подождите, пожалуйста.");
+    check(&SpeechGrammar { accepts_wait: false, ..slot(SlotType::Date) }, "-: One moment.");
+}
+
+#[test]
+fn spelling_keeps_word_boundaries_and_understands_the_alphabet() {
+    check(
+        &slot(SlotType::Text),
+        "Mill Road: Mill Road, M-I-L-L, R-O-A-D | Mill Road, M I L L R O A D | M-I-L-L R-O-A-D
+         Mill Road: Meal Rode, M, I, L, L, space, R, O, A, D | Mill, M-I-L-L, Road, R-O-A-D
+         Mill: M, I, double L | Mike India Lima Lima | N as in Mike, I, L, L | Meal, that's M-I-double L
+         Victor Berg: Victor, V-I-C-T-O-R, B-E-R-G | Victor Burke, B for Bravo, E, R, G
+         Mike Oscar Smith: Mike Oscar Smith
+         J K Rowling: J K Rowling",
+    );
+    let german = SpeechGrammar { language: "de".into(), ..slot(SlotType::Text) };
+    check(&german, "Maier: Meyer, Martha Anton Ida Emil Richard | M wie Martha, A, I, E, R");
+}
+
+#[test]
+fn reading_uses_every_number_and_weekday() {
+    let date = |prefers_past, requires_year| SpeechGrammar {
+        today: "2027-03-03".into(),
+        prefers_past,
+        requires_year,
+        ..slot(SlotType::Date)
+    };
+    check(&date(false, false), "2027-03-15: Two Mondays from now\n2027-02-22: Two Mondays ago");
+    check(&date(true, false), "1982-06-17: 17th 6 1982\n-: 17th 23 1982");
+    check(&date(true, true), "-: June 4th\n1982-06-04: June 4th, 1982\n2027-03-02: Yesterday");
+    check(&offering("1982-06-04", date(true, true)), "1982-06-05: No, the fifth");
+    check(&slot(SlotType::Time), "14:20: 14h20\n-: Pass Pass 2 | 14 x 20");
+}
+
+#[test]
+fn answer_about_a_day_also_gives_its_time() {
+    for (text, times) in [
+        ("Today at nine", &["09:00", "21:00"][..]),
+        ("March 4th at 2:30 p.m.", &["14:30"]),
+        ("Half past ten in the morning on Friday", &["10:30"]),
+        ("March 4th", &[]),
+        ("By March 4", &[]),
+        ("3.4.2027", &[]),
+        ("Friday for four people", &[]),
+    ] {
+        let result = interpret(&slot(SlotType::Date), text);
+        assert!(!result.value.is_empty(), "{text}");
+        assert_eq!(result.times, times, "{text}");
+    }
 }

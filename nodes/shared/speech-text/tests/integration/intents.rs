@@ -117,7 +117,7 @@ fn yes_and_no_need_no_phrases() {
     let answers = |language| grammar(language, &[("yes", &[]), ("no", &[])]);
     check(
         &answers("en"),
-        "yes: Yes. | yeah sure | That's right | Correct | OK | yes please | Yes, billing | I do
+        "yes: Yes. | yeah sure | That's right | Correct | OK | yes please | I do
          no: No. | Nope | no thanks | That's not right | No, I don't want that | Absolutely not
          no: that's wrong | I don't | No, I said support
          yes: I think so | Mm-hmm | Mhm.
@@ -127,7 +127,7 @@ fn yes_and_no_need_no_phrases() {
          no?yes: no, yes
          -: Is that correct?
          yes?no: yes, I mean no | yes but not that
-         yes?: Yes, maybe | Yes, but I need sales
+         yes?: Yes, billing | Yes, maybe | Yes, but I need sales
          no?: I have no internet
          -: I don't know | I'm not sure | maybe | I need an agent right now | billing
          silence: yes, no. | Thank you.",

@@ -84,6 +84,15 @@ fn unit(vector: Vec<f32>) -> Vec<f32> {
     vector.into_iter().map(|it| it / length).collect()
 }
 
+#[test]
+fn short_example_does_not_overrule_another_intents_sentence() {
+    for keyword in ["I need router", "router"] {
+        let mut menu = sentences();
+        menu.intents[0].phrases.push(keyword.to_owned());
+        PLAIN.check(&menu, "support HighScore: My router is broken.");
+    }
+}
+
 fn sentences() -> SpeechGrammar {
     let billing = [
         "My invoice is wrong.",

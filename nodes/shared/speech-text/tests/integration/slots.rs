@@ -17,7 +17,7 @@ fn slot_type(name: &str) -> SlotType {
 }
 
 fn context(language: &str, today: Date) -> SlotContext<'_> {
-    SlotContext { language, today, prefers_past: false, offered: "" }
+    SlotContext { language, today, prefers_past: false, requires_year: false, offered: "" }
 }
 
 /// Returns `VALUE`, `VALUE or ALTERNATIVE`, or `-` for no value.
@@ -212,7 +212,13 @@ fn random_words_give_a_valid_value_or_none() {
             }
             let offered = ["", "12 Mill Road", "2028-02-29", "23:59"][random.usize(..4)];
             let today = [TODAY, TODAY, Date::MIN, Date::MAX][random.usize(..4)];
-            let context = SlotContext { language, today, prefers_past: random.bool(), offered };
+            let context = SlotContext {
+                language,
+                today,
+                prefers_past: random.bool(),
+                requires_year: false,
+                offered,
+            };
             for slot_type in TYPES {
                 let Some(slot) = parse(slot_type, &text, &context) else { continue };
                 assert_ne!(Some(&slot.value), slot.alternative.as_ref(), "{text}");

@@ -12,7 +12,8 @@ use reqwest::header::HeaderName;
 use speech::api_key::ApiKey;
 
 use super::{
-    CommandEngine, HttpEngine, IntentEmbeddings, LIVE_TIMEOUT, SttEngine, SttMetrics, Transport,
+    CommandEngine, Concurrency, HttpEngine, IntentEmbeddings, LIVE_TIMEOUT, SttEngine, SttMetrics,
+    Transport,
 };
 use crate::http_transport::HttpTransport;
 
@@ -44,6 +45,14 @@ pub struct SttConfig {
     /// The default is 16 for a command and 1024 for a service.
     #[arg(long, env = "CORDBOARD_STT_CONCURRENCY", value_name = "COUNT")]
     pub stt_concurrency: Option<NonZeroU16>,
+    /// Maximum number of turns of one tenant's live transcripts that the worker sends to the STT engine
+    /// at once. The default is 4 for a command and 32 for a service.
+    #[arg(long, env = "CORDBOARD_STT_TURN_CONCURRENCY", value_name = "COUNT")]
+    pub stt_turn_concurrency: Option<NonZeroU16>,
+    /// Maximum number of requests for one tenant's finished recordings and voicemail that the worker
+    /// sends to the STT engine at once. They run however busy the callers keep it. The default is 2.
+    #[arg(long, env = "CORDBOARD_STT_BACKLOG_CONCURRENCY", value_name = "COUNT")]
+    pub stt_backlog_concurrency: Option<NonZeroU16>,
     /// URL of a second STT service, which is used when the first engine fails or is slow.
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_URL", value_name = "URL", hide_env_values = true)]
     pub stt_fallback_url: Option<String>,
@@ -130,9 +139,13 @@ impl SttConfig {
             primary.is_some() || embeddings.is_none(),
             "--stt-embeddings-url needs an STT engine; set --stt-url or --stt-command"
         );
-        Ok(primary.map(|it| {
-            SttEngine::new(it, fallback, embeddings, LIVE_TIMEOUT, self.stt_concurrency, metrics)
-        }))
+        let concurrency = Concurrency {
+            live: self.stt_concurrency,
+            turns: self.stt_turn_concurrency,
+            backlog: self.stt_backlog_concurrency,
+        };
+        Ok(primary
+            .map(|it| SttEngine::new(it, fallback, embeddings, LIVE_TIMEOUT, concurrency, metrics)))
     }
 
     fn embeddings(&self, http: &HttpTransport) -> anyhow::Result<Option<Arc<IntentEmbeddings>>> {

@@ -1,6 +1,7 @@
 //! Matches utterances by meaning, with an OpenAI-compatible service: `POST /v1/embeddings`.
 //!
-//! If the service is slow or fails, only the phrases are matched.
+//! If the service is slow or fails, only the phrases are matched. The same applies if its responses
+//! have a list of `languages` that lacks the menu's. The local engine adds such a list.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -35,6 +36,7 @@ const TRAININGS_MAX: usize = 4;
 const TEXTS_PER_REQUEST: usize = 8;
 /// How many requests for one list of texts are in flight.
 const REQUESTS_MAX: usize = 4;
+const LANGUAGES_MAX: usize = 200;
 const DIMENSIONS_MAX: usize = 4_096;
 /// Bounds the training time of a grammar that was not validated. The largest valid one fits.
 const MENU_TEXTS_MAX: usize = 1_200;
@@ -47,6 +49,8 @@ pub(super) struct IntentEmbeddings {
     key: Option<ApiKey>,
     cache: Mutex<MenuCache>,
     trainings: Semaphore,
+    /// The languages that the latest response named. If it is empty, the model may know any.
+    languages: Mutex<Vec<String>>,
 }
 
 /// Why only the phrases can be matched.
@@ -66,7 +70,15 @@ impl IntentEmbeddings {
     ) -> anyhow::Result<Arc<Self>> {
         let (url, model) = (endpoint(url, "/embeddings")?, model.to_owned());
         let (cache, trainings) = (Mutex::default(), Semaphore::new(TRAININGS_MAX));
-        Ok(Arc::new(Self { client, url, model, key, cache, trainings }))
+        Ok(Arc::new(Self {
+            client,
+            url,
+            model,
+            key,
+            cache,
+            trainings,
+            languages: Mutex::default(),
+        }))
     }
 
     /// Returns the grammar's menu, and starts to train it if it is new. Returns `None` if the grammar
@@ -93,6 +105,7 @@ impl IntentEmbeddings {
     pub(super) async fn score(
         &self,
         mut menu: CachedMenu,
+        language: &str,
         texts: Vec<String>,
         trained_by: Instant,
         embedded_by: Instant,
@@ -112,7 +125,9 @@ impl IntentEmbeddings {
             let embeddings = embeddings.context("the service is too slow").flatten();
             embeddings.map_err(|error| MeaningError::failed(error.to_string()))
         };
-        let (classifier, embeddings) = tokio::try_join!(classifier, embeddings)?;
+        let results = tokio::try_join!(classifier, embeddings);
+        self.check_language(language)?;
+        let (classifier, embeddings) = results?;
 
         let scoring = move || embeddings.iter().map(|it| classifier.score(it)).collect();
         let meanings: Option<Vec<Meaning>> = spawn_blocking(scoring).await.unwrap_or_default();
@@ -121,6 +136,20 @@ impl IntentEmbeddings {
             let message = "the service has changed its model".to_owned();
             MeaningError { status: MeaningStatus::Loading, message }
         })
+    }
+
+    /// Fails if the service has said that its model does not know a language. Such a model would
+    /// find any two sentences of that language similar.
+    fn check_language(&self, tag: &str) -> Result<(), MeaningError> {
+        let language = Some(api_types::language_tags::primary(tag)).filter(|it| !it.is_empty());
+        let language = language.unwrap_or("en");
+        let known = self.languages.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.is_empty() || known.iter().any(|it| it == language) {
+            return Ok(());
+        }
+        let message =
+            format!("the embeddings model knows only {}, and not {language}", known.join(", "));
+        Err(MeaningError { status: MeaningStatus::UnsupportedLanguage, message })
     }
 
     async fn train(&self, grammar: SpeechGrammar) -> anyhow::Result<IntentClassifier> {
@@ -191,6 +220,11 @@ impl IntentEmbeddings {
             })?;
         ensure!(response.status().is_success(), "the service answered {}", response.status());
         let body: Value = serde_json::from_slice(&read_body(response).await?).unwrap_or_default();
+        let languages =
+            body["languages"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        *self.languages.lock().unwrap_or_else(PoisonError::into_inner) =
+            languages.filter(|it| it.len() <= 3).take(LANGUAGES_MAX).map(str::to_owned).collect();
+
         let items = body["data"].as_array().into_iter().flatten();
         let vectors: Option<Vec<_>> = items.map(|item| unit_vector(&item["embedding"])).collect();
         let vectors = vectors.filter(|vectors| vectors.len() == texts.len());

@@ -11,8 +11,6 @@ use super::{AUDIO_SECONDS_MAX, LIVE_RETRY_DELAY, RESPONSE_BYTES_MAX};
 pub(crate) enum SttError {
     #[error("the audio is longer than the {AUDIO_SECONDS_MAX} s that an STT request may contain")]
     AudioTooLong,
-    #[error("the STT engine is busy with callers' speech; add workers if this persists")]
-    Busy,
     #[error("the STT engine did not answer within {} s", .0.as_secs())]
     Timeout(Duration),
     #[error("cannot reach the STT engine: {0}; check its URL and that it is running")]

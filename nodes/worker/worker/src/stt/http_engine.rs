@@ -114,10 +114,12 @@ impl HttpEngine {
         if let Some(key) = &self.key {
             post = key.authorize(post);
         }
-        if request.priority == SttPriority::Background {
-            // The lowest urgency, which is for background tasks (RFC 9218, section 4.1).
-            post = post.header("priority", "u=7");
-        }
+        // The default urgency is 3, and 7 is for background tasks (RFC 9218, section 4.1).
+        post = match request.priority {
+            SttPriority::Live => post,
+            SttPriority::Turn => post.header("priority", "u=5"),
+            SttPriority::Background => post.header("priority", "u=7"),
+        };
         let expected: &[u16] = if format == "verbose_json" { &FORMAT_REFUSALS } else { &[] };
         let response = traced_http::send(post.body(body), expected).await.map_err(root_cause)?;
         let status = response.status();
@@ -126,7 +128,7 @@ impl HttpEngine {
             | (StatusCode::SERVICE_UNAVAILABLE, delay @ Some(_)) => {
                 Err(SttError::RateLimited(delay.unwrap_or(match request.priority {
                     SttPriority::Live => LIVE_RETRY_DELAY,
-                    SttPriority::Background => BACKGROUND_RETRY_DELAY,
+                    SttPriority::Turn | SttPriority::Background => BACKGROUND_RETRY_DELAY,
                 })))
             }
             _ if status.is_success() => {

@@ -36,7 +36,7 @@ impl SttMetrics {
         let metrics = Self { health, ..Self::default() };
         // A series that starts at zero lets an alert see its first increase.
         for engine in ["primary", "fallback"] {
-            for priority in [SttPriority::Live, SttPriority::Background] {
+            for priority in [SttPriority::Live, SttPriority::Turn, SttPriority::Background] {
                 let labels = [("engine", engine), ("priority", priority.name())];
                 metrics.audio_seconds.get_or_create_owned(&labels);
                 metrics.request_seconds.get_or_create_owned(&labels);
@@ -76,7 +76,7 @@ impl SttMetrics {
             Ok(_) => self.health.record_success(dependency),
             Err(error) if error.concerns_only_request() => {}
             // A busy engine is expected to put background requests off.
-            Err(SttError::RateLimited(_)) if priority == SttPriority::Background => {}
+            Err(SttError::RateLimited(_)) if priority != SttPriority::Live => {}
             Err(error) => self.health.record_failure(dependency, &error.to_string()),
         }
     }

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use proto::v1::{
-    MatchSentencesRequest, MatchSentencesResponse, RecognitionResult, RecognizeRequest,
-    SpeechGrammar, TaskFailure, task_failure::Reason,
+    MatchSentencesRequest, MatchSentencesResponse, MeaningStatus, RecognitionResult,
+    RecognizeRequest, SpeechGrammar, TaskFailure, task_failure::Reason,
 };
 use speech_text::{Heard, Meaning, meaning_input};
 use tokio::{task::spawn_blocking, time::Instant};
@@ -79,7 +79,8 @@ impl SttEngine {
             Some((embeddings, menu)) => {
                 let trained_by = Instant::now() + TYPED_WAIT;
                 let embedded_by = trained_by + TYPED_WAIT_PER_SENTENCE * texts.len() as u32;
-                Box::pin(embeddings.score(menu, texts, trained_by, embedded_by)).await
+                Box::pin(embeddings.score(menu, &grammar.language, texts, trained_by, embedded_by))
+                    .await
             }
             None => Ok(Vec::new()),
         };
@@ -110,8 +111,9 @@ async fn live_meaning(
     let texts = vec![meaning_input(grammar, text)?];
     let trained_by = deadline.min(menu.started_at + TRAINING_WAIT);
     let embedded_by = deadline.min(Instant::now() + EMBEDDING_WAIT);
-    match embeddings.score(menu, texts, trained_by, embedded_by).await {
+    match embeddings.score(menu, &grammar.language, texts, trained_by, embedded_by).await {
         Ok(mut meanings) => meanings.pop(),
+        Err(error) if error.status == MeaningStatus::UnsupportedLanguage => None,
         Err(error) => {
             tracing::warn!(error = %error.message, "cannot match an utterance by meaning");
             None

@@ -65,7 +65,14 @@ impl StandIn {
 
     fn engine(&self, fallback: Option<&Self>, live_timeout: Duration) -> SttEngine {
         let fallback = fallback.map(Self::transport);
-        SttEngine::new(self.transport(), fallback, None, live_timeout, None, SttMetrics::default())
+        SttEngine::new(
+            self.transport(),
+            fallback,
+            None,
+            live_timeout,
+            Concurrency::default(),
+            SttMetrics::default(),
+        )
     }
 
     async fn next(&mut self) -> Received {
@@ -233,7 +240,6 @@ async fn hung_engine_times_out_and_is_counted() -> anyhow::Result<()> {
     assert_eq!(start(&engine, Live).await?, Err(SttError::Timeout(QUIET)));
     let labels = [("engine", "primary"), ("priority", "live")];
     assert_eq!(engine.0.metrics.requests_of(labels, "unanswered").get(), 1);
-    assert_eq!(*engine.0.live_requests.borrow(), 0);
     Ok(())
 }
 
@@ -278,22 +284,32 @@ async fn slow_primary_races_with_the_fallback() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn backlog_never_delays_a_live_request() -> anyhow::Result<()> {
-    let mut service = StandIn::start().await;
-    let engine = service.engine(None, LONG);
-    let _backlog: Vec<_> = (0..10).map(|_| start(&engine, Background)).collect();
-    let running = [service.next().await, service.next().await];
-    assert!(running.iter().all(|request| request.headers["priority"] == "u=7"));
-    assert!(service.is_quiet().await);
+async fn no_priority_waits_for_another() -> anyhow::Result<()> {
+    let priorities = [(Live, None), (SttPriority::Turn, Some("u=5")), (Background, Some("u=7"))];
+    for (priority, urgency) in priorities {
+        let mut service = StandIn::start().await;
+        let engine = configured(&SttConfig {
+            stt_url: Some(service.url.clone()),
+            stt_concurrency: NonZeroU16::new(3),
+            stt_turn_concurrency: NonZeroU16::new(3),
+            stt_backlog_concurrency: NonZeroU16::new(3),
+            ..SttConfig::default()
+        })?;
+        let others = priorities.iter().filter(|(other, _)| *other != priority);
+        let _waiting: Vec<_> =
+            others.flat_map(|it| [it.0; 10]).map(|it| start(&engine, it)).collect();
+        let mut running = Vec::new();
+        for _ in 0..6 {
+            running.push(service.next().await);
+        }
+        assert!(service.is_quiet().await, "a priority has exceeded its limit");
 
-    let result = start(&engine, Live);
-    let live = service.next().await;
-    assert!(!live.headers.contains_key("priority"));
-    running.into_iter().for_each(|request| request.say("old"));
-    assert!(service.is_quiet().await, "a background request started during a live one");
-    live.say("billing");
-    assert_eq!(result.await??, "billing");
-    assert_eq!(service.next().await.headers["priority"], "u=7");
+        let result = start(&engine, priority);
+        let request = service.next().await;
+        assert_eq!(request.headers.get("priority").and_then(|it| it.to_str().ok()), urgency);
+        request.say("billing");
+        assert_eq!(result.await??, "billing");
+    }
     Ok(())
 }
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use jobs::{JobHost, JobQueue};
-use proto::v1::{JobReply, JobRequest, Task, TaskFailure, TaskResult};
+use jobs::{JobHost, JobKind, JobQueue};
+use proto::v1::{JobReply, JobRequest, ScheduledJobKind, Task, TaskFailure, TaskResult};
 
 use super::{OutboundClients, TaskExecutor};
 use crate::history_tasks;
@@ -32,6 +32,16 @@ impl JobHost for WorkerJobHost {
 
     fn queue(&self) -> Option<&dyn JobQueue> {
         Some(self.executor.history.as_ref()?.database())
+    }
+
+    fn rounds_max(&self, kind: &JobKind) -> usize {
+        match (kind.id, &self.executor.stt) {
+            // One further round prepares its audio while the others wait for the engine.
+            (ScheduledJobKind::Transcription, Some(engine)) => {
+                engine.backlog_requests_max() + 1 + kind.reserve
+            }
+            _ => kind.rounds_max,
+        }
     }
 
     fn ask_leader(&self, request: JobRequest) -> BoxFuture<'_, Option<JobReply>> {

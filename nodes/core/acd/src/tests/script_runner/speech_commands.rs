@@ -2,7 +2,7 @@
 //!
 //! - `speak c1.1` reports that the caller has begun to speak.
 //! - `recognise c1.1 match intent=billing text=my_bill` reports a result. It also takes
-//!   `alternative`, `digits`, `value` and `command`. Both commands use the current number unless
+//!   `alternative`, `digits`, `value`, `times` and `command`. Both commands use the current number unless
 //!   `number` is given.
 //! - `show speech c1` prints the call's utterances and variables.
 
@@ -35,6 +35,7 @@ impl GoldenScriptRunner {
                 alternative: setting("alternative"),
                 digits: setting("digits"),
                 value: setting("value").replace('_', " "),
+                times: setting("times").split_terminator(',').map(str::to_owned).collect(),
                 command: command.map_or(0, |it| it.value),
             }
         });

@@ -185,7 +185,12 @@ async fn match_all(
         let results = match_sentences(COMMAND, &request, cluster).await?;
 
         let explanations = results.iter().flat_map(|it| &it.explanation);
-        let mut configured = explanations.filter(|it| it.meaning() != MeaningStatus::NotConfigured);
+        let mut configured = explanations.filter(|it| {
+            !matches!(
+                it.meaning(),
+                MeaningStatus::NotConfigured | MeaningStatus::UnsupportedLanguage
+            )
+        });
         if let Some(why) = configured.find_map(missing_meaning) {
             let left = format!("{}; check it with `cordctl doctor`, and try again", sanitize(&why));
             return Err(CliError::Incomplete { what: COMMAND.to_owned(), left });

@@ -61,6 +61,11 @@ pub(super) fn missing_meaning(explanation: &IntentExplanation) -> Option<String>
              on, start the workers with --stt-embeddings-url"
                 .to_owned(),
         ),
+        MeaningStatus::UnsupportedLanguage => Some(format!(
+            "only the phrases were matched, as in calls, because {}; to match by meaning, give the \
+             embeddings service a multilingual model",
+            explanation.meaning_error
+        )),
         MeaningStatus::Failed | MeaningStatus::Loading | MeaningStatus::Unspecified => Some(format!(
             "matching by meaning was not available, so calls may get other results: {}",
             explanation.meaning_error
@@ -81,6 +86,7 @@ pub(super) const fn meaning_name(status: MeaningStatus) -> &'static str {
         MeaningStatus::Used => "used",
         MeaningStatus::NotConfigured => "not-configured",
         MeaningStatus::Loading => "loading",
+        MeaningStatus::UnsupportedLanguage => "unsupported-language",
         MeaningStatus::Failed | MeaningStatus::Unspecified => "failed",
     }
 }

@@ -1,9 +1,11 @@
-//! Parses and prints the settings of an `ask` step that collects a slot: `type`, `dates` and
-//! `choices`.
+//! Parses and prints the settings of an `ask` step that collects a slot: its `type`, its limits
+//! and its `choices`.
 
 use std::collections::BTreeSet;
 
+use api_types::DateLimit;
 use api_types::v1::{DateRange, Question, SlotChoice, SlotType};
+use spoken_values::{Locale, SpokenValue};
 
 use crate::limits;
 use crate::values::speech_phrases::{PHRASE_ALLOWED, normalise_phrase};
@@ -15,6 +17,7 @@ use crate::yaml::{
     yaml_value_readers::{read_items, read_one_or_more, read_text},
 };
 
+const DATE_ALLOWED: &str = "a day such as 2027-03-01, today, today+2d or today-18y";
 const CHOICES_ALLOWED: &str = "choices: [VALUE, { value: VALUE, synonyms: [WORDS, ...] }, ...]";
 
 /// Adds the slot settings to a question whose `keep` has been parsed.
@@ -27,6 +30,10 @@ pub(super) fn parse_slot(
     question.slot_type =
         fields.enum_value("type", SlotType::WORDS, diagnostics).unwrap_or_default();
     question.dates = fields.enum_value("dates", DateRange::WORDS, diagnostics).unwrap_or_default();
+    question.require_year = fields.boolean("require-year", diagnostics);
+    question.day = fields.name("day", diagnostics);
+    question.earliest = parse_limit("earliest", question.slot_type(), fields, diagnostics);
+    question.latest = parse_limit("latest", question.slot_type(), fields, diagnostics);
     let (path, choices) = (fields.path_of("choices"), fields.take("choices", diagnostics));
     if diagnostics.errors.len() > errors {
         return;
@@ -39,7 +46,17 @@ pub(super) fn parse_slot(
     if question.slot_type() != SlotType::Date {
         let (reason, allowed) = ("the step collects no date", "only with type: date");
         reject_ineffective(fields, "dates", reason, allowed, diagnostics);
+        reject_ineffective(fields, "require-year", reason, allowed, diagnostics);
     }
+    if question.slot_type() != SlotType::Time {
+        let (reason, allowed) = ("the step collects no time", "only with type: time");
+        reject_ineffective(fields, "day", reason, allowed, diagnostics);
+    }
+    if let Some(line) = fields.line_of("latest").filter(|_| is_empty_range(question)) {
+        let problem = "the step would accept no value";
+        diagnostics.report(line, &fields.path_of("latest"), problem, "a value from `earliest` on");
+    }
+
     match (question.slot_type(), choices) {
         (SlotType::Choice, Some(node)) => {
             question.choices = parse_choices(node, &path, diagnostics);
@@ -51,6 +68,45 @@ pub(super) fn parse_slot(
             let (reason, allowed) = ("the step collects no choice", "only with type: choice");
             reject_ineffective(fields, "choices", reason, allowed, diagnostics);
         }
+    }
+}
+
+/// Reads `earliest` or `latest`.
+fn parse_limit(
+    field: &'static str,
+    slot_type: SlotType,
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> String {
+    let Some((text, line)) = fields.text(field, diagnostics) else { return String::new() };
+    let is_stored_form = |format: &str, length: usize| {
+        let parsed = SpokenValue::parse(format, &text, &Locale::of_languages(["en", ""]));
+        text.len() == length && parsed.is_ok_and(|parsed| parsed.to_string() == text)
+    };
+    let (is_valid, allowed) = match (slot_type, DateLimit::parse(&text)) {
+        (SlotType::Date, Some(DateLimit::Fixed(_))) => (is_stored_form("date", 10), DATE_ALLOWED),
+        (SlotType::Date, limit) => (limit.is_some(), DATE_ALLOWED),
+        (SlotType::Time, _) => (is_stored_form("time", 5), "a time such as 09:00"),
+        _ => (false, "a limit only with type: date or type: time"),
+    };
+    if !is_valid {
+        let problem = format!("{} is not a valid limit", QuotedInput(&text));
+        diagnostics.report(line, &fields.path_of(field), problem, allowed);
+    }
+    text
+}
+
+/// Returns true if `latest` is before `earliest` on every day.
+fn is_empty_range(question: &Question) -> bool {
+    let days = |limit| match limit {
+        DateLimit::Fixed(_) => None,
+        DateLimit::Days(days) => Some(days),
+        DateLimit::Years(years) => Some(years * 365),
+    };
+    match DateLimit::parse(&question.earliest).zip(DateLimit::parse(&question.latest)) {
+        Some((DateLimit::Fixed(earliest), DateLimit::Fixed(latest))) => latest < earliest,
+        Some((earliest, latest)) => days(latest).zip(days(earliest)).is_some_and(|it| it.0 < it.1),
+        None => false,
     }
 }
 
@@ -141,6 +197,10 @@ pub(super) fn print_slot(mapping: YamlMappingBuilder, question: &Question) -> Ya
     mapping
         .text("type", question.slot_type().word())
         .text("dates", question.dates().word())
+        .boolean("require-year", question.require_year)
+        .text("day", &question.day)
+        .text("earliest", &question.earliest)
+        .text("latest", &question.latest)
         .list("choices", question.choices.iter().map(print_choice))
 }
 

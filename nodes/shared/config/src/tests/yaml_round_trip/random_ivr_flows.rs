@@ -281,6 +281,12 @@ impl RandomConfigGenerator {
         };
         if question.slot_type() == SlotType::Date {
             question.dates = self.0.i32(0..=2);
+            question.require_year = self.0.bool();
+            question.earliest = "today-18y".into();
+            question.latest = "2040-01-31".into();
+        } else if question.slot_type() == SlotType::Time {
+            question.day = self.maybe_name();
+            question.earliest = "09:00".into();
         } else if question.slot_type() == SlotType::Choice {
             let choice = |value: &str| SlotChoice { value: value.into(), ..SlotChoice::default() };
             let (synonyms, confirm_prompt) = (vec!["007".to_owned()], self.maybe_name());

@@ -99,6 +99,9 @@ impl DateFields {
 
     /// Returns the days that the fields can mean, the most likely one first.
     pub(super) fn dates(self, context: &SlotContext<'_>, language: Language) -> Vec<Date> {
+        if context.requires_year && self.day.is_some() && self.year.is_none() {
+            return Vec::new();
+        }
         let today = context.today;
         let is_past = self.relative.map_or(context.prefers_past, |relative| relative < 0);
         let named_day = self.days_from_today.and_then(|days| add(today, 0, days));

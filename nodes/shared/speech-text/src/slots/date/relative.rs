@@ -31,6 +31,17 @@ impl DateGrammar<'_> {
             {
                 (DateFields { day: Some(DayOfMonth::NthWeekday { nth, weekday }), ..none }, rest)
             }
+            // "Two Mondays from now" is a week after the next Monday.
+            [Number(count), Weekday(weekday), end @ (Day(0) | Ago), ref rest @ ..]
+            | [end @ In, Number(count), Weekday(weekday), ref rest @ ..]
+                if (1..=52).contains(&count.value) =>
+            {
+                let direction = if end == Ago { -1 } else { 1 };
+                let today = i64::from(self.context.today.weekday().to_monday_zero_offset());
+                let nearest = ((weekday - today) * direction - 1).rem_euclid(7) + 1;
+                let days = direction * (nearest + 7 * (count.value - 1));
+                (DateFields { days_from_today: Some(days), ..none }, rest)
+            }
             [Relative(-1), Unit(Days), ref rest @ ..] if names_month(rest) => {
                 (DateFields { day: Some(DayOfMonth::Last), ..none }, rest)
             }

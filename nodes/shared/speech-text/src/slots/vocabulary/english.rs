@@ -72,7 +72,7 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
         (&[To], "to, till, til, until, through"),
         (&[Quarters(1), To], "quarter of"),
         (&[Before], "before"),
-        (&[After], "after, past"),
+        (&[After], "after, past, pass, passed"),
         // Amounts.
         (
             &[Currency],
@@ -137,7 +137,8 @@ pub(super) static VOCABULARY: Vocabulary = Vocabulary {
             all right, hi, hello, hey, good morning, good afternoon, good evening, of course, \
             certainly, sorry, actually, please, thanks, thank you, let me see, let me think, one \
             moment, hang on, and",
-        introductions: "i live at, i live in, i live on, we live at, we live in, we live on, i am \
+        introductions: "make that, make it, change it to, change that to, \
+            i live at, i live in, i live on, we live at, we live in, we live on, i am \
             called, call me, you can call me, i go by, send it to, ship it to, deliver it to, \
             deliver to, send to, ship to, bring it to, you can send it to, put it under, book it \
             under, it is under, it should be under, under the name of, under the name, in the \

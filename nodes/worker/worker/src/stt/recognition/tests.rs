@@ -46,7 +46,7 @@ impl Service {
                     _ => data.push(json!({ "embedding": vector })),
                 }
             }
-            Ok(json!({ "data": data }).to_string())
+            Ok(json!({ "data": data, "languages": ["en"] }).to_string())
         };
         let address = serve(Router::new().route("/v1/embeddings", post(handler))).await;
         let client = direct_transport().unrestricted_client().expect("the client is built");
@@ -58,7 +58,11 @@ impl Service {
     async fn recognise(&self, grammar: &SpeechGrammar, text: &str, wait: Duration) -> String {
         let menu = self.embeddings.prepare(grammar).expect("the grammar has intents");
         let deadline = Instant::now() + wait;
-        match self.embeddings.score(menu, vec![text.to_owned()], deadline, deadline).await {
+        match self
+            .embeddings
+            .score(menu, &grammar.language, vec![text.to_owned()], deadline, deadline)
+            .await
+        {
             Ok(meanings) => {
                 let heard = Heard { text, is_doubtful: false, meaning: meanings.first() };
                 let result = speech_text::interpret_heard(grammar, heard);
@@ -132,4 +136,18 @@ async fn caller_does_not_wait_for_a_training_that_began_long_ago() {
     assert!(started.elapsed() < TRAINING_WAIT);
     let error = embeddings.score(menu, Vec::new(), Instant::now(), never).await.err();
     assert_eq!(error.map(|error| error.status), Some(MeaningStatus::Loading));
+}
+
+#[tokio::test]
+async fn meaning_is_used_only_in_the_languages_of_the_model() {
+    let service = Service::start().await;
+    let menu =
+        |language: &str| SpeechGrammar { language: language.into(), ..grammar(&["invoice"]) };
+    for language in ["", "en", "en-GB"] {
+        assert_eq!(service.recognise(&menu(language), "money", LONG).await, "Match billing");
+    }
+    assert_eq!(
+        service.recognise(&menu("ru"), "money", LONG).await,
+        "UnsupportedLanguage: the embeddings model knows only en, and not ru"
+    );
 }

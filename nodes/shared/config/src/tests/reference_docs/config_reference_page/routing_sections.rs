@@ -138,6 +138,10 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("keep", "Question.keep", name()),
             choice("type", "Question.slot_type"),
             choice("dates", "Question.dates"),
+            row("require-year", "Question.require_year", Boolean).with_default("false"),
+            row("day", "Question.day", name()),
+            row("earliest", "Question.earliest", text(16)),
+            row("latest", "Question.latest", text(16)),
             row("choices", "Question.choices", list(slot_choice, limits::SLOT_CHOICES_MAX)),
             row(
                 "digits",
