@@ -108,6 +108,16 @@ declare_dependencies! {
         impact: "Existing prompts still play, but new texts and callers' names cannot be spoken.",
         remedy: "Check that the engine is running, and check its URL or command and its API key in the workers' `--tts-*` flags.",
     }
+    /// The language model that writes summaries.
+    LanguageModel {
+        label: "language_model",
+        title: "language model",
+        is_per_tenant: false,
+        alert: "CordboardLanguageModelFailing",
+        severity: "warning",
+        impact: "Agents get no summaries, and write their notes themselves. Calls and wrap-up are not delayed.",
+        remedy: "Check that the service is running and not overloaded, and check its URL, model and API key in the workers' `--llm-*` flags.",
+    }
     /// The SMTP server.
     Smtp {
         label: "smtp",

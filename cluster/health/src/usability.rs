@@ -4,7 +4,8 @@ use api_types::v1::{DependencyObservation, DependencyReport, WorkerCapability};
 
 use crate::{
     DependencyKind::{
-        self, MasterKey, RecordingStore, Smtp, SpeechToText, TextToSpeech, VoicemailStore,
+        self, LanguageModel, MasterKey, RecordingStore, Smtp, SpeechToText, TextToSpeech,
+        VoicemailStore,
     },
     observation::is_failing,
     states::is_successful,
@@ -65,6 +66,7 @@ const fn needed_kinds(capability: WorkerCapability) -> &'static [DependencyKind]
         WorkerCapability::Tts => &[TextToSpeech],
         WorkerCapability::ObjectStore => &[VoicemailStore],
         WorkerCapability::Recordings | WorkerCapability::SmsSpool => &[RecordingStore, MasterKey],
+        WorkerCapability::LanguageModel => &[LanguageModel],
         WorkerCapability::Stt => &[SpeechToText],
         WorkerCapability::Transcription => &[SpeechToText, RecordingStore, MasterKey],
         WorkerCapability::Basic

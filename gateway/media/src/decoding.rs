@@ -1,4 +1,4 @@
 //! The decoders, for code that processes stored RTP payloads.
 
-pub use crate::resampling::Upsampler;
+pub use crate::resampling::{Downsampler, Upsampler};
 pub use crate::transcoding::{LegDecoder, SAMPLES_MAX, SampleRate};

@@ -12,7 +12,7 @@ pub struct Upsampler {
 
 /// Downsamples audio from 16 kHz to 8 kHz, and removes what would alias.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Downsampler {
+pub struct Downsampler {
     /// The second sample of each pair.
     odd: Interpolator,
     /// The first samples of the last eight pairs, oldest first.
@@ -35,7 +35,7 @@ impl Upsampler {
 
 impl Downsampler {
     /// Downsamples in place, and returns the new number of samples.
-    pub(crate) fn downsample(&mut self, samples: &mut [i16]) -> usize {
+    pub fn downsample(&mut self, samples: &mut [i16]) -> usize {
         let pairs = samples.len() / 2;
         for pair in 0..pairs {
             self.even.copy_within(1.., 0);

@@ -14,7 +14,7 @@ mod dtmf_spectrum;
 mod file_writer;
 mod leg_audio;
 mod missing_rtp;
-mod mixer;
+pub(crate) mod mixer;
 mod playout_clock;
 mod rtp_stream;
 pub(crate) mod speech_detection;
@@ -22,6 +22,8 @@ mod telephone_events;
 #[cfg(test)]
 mod tests;
 pub(crate) mod time_ranges;
+
+use std::ops::Range;
 
 use api_types::v1::{
     RecordingChunk, RecordingEvent, RecordingEventKind, RecordingGap, RecordingGapCause,
@@ -32,8 +34,7 @@ use self::coverage::Coverage;
 pub use self::coverage::{CLOCK_SKEW_TOLERANCE_MS, EDGE_TOLERANCE_MS};
 use self::file_writer::FileWriter;
 use self::missing_rtp::MissingRtp;
-use self::mixer::Mixer;
-use self::telephone_events::KeyPress;
+use self::mixer::{LegKey, Mixer};
 use self::time_ranges::TimeRanges;
 use crate::frame::SAMPLES_PER_MS;
 use crate::{ChunkName, FileFormat};
@@ -92,7 +93,7 @@ pub enum AssemblyError {
 
 /// The start of a recording in Unix milliseconds, which converts between absolute and relative times.
 #[derive(Clone, Copy, Debug)]
-struct Origin(u64);
+pub(crate) struct Origin(pub(crate) u64);
 
 impl std::fmt::Debug for Assembler {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -185,19 +186,12 @@ impl Assembler {
     }
 
     fn add_event(&mut self, capture: usize, event: &RecordingEvent) {
-        let leg = (event.channel(), event.leg);
-        let from_ms = self.origin.relative_ms(event.from_ms);
-        let until_ms = self.origin.relative_ms(event.until_ms);
-        let rtp = match event.kind() {
-            RecordingEventKind::TelephoneEvent => Some((event.ssrc, event.rtp_timestamp)),
-            RecordingEventKind::InfoDigit => None,
-            RecordingEventKind::MissingRtp => {
-                return self.missing_rtp.add(capture, leg, from_ms..until_ms);
-            }
-            RecordingEventKind::Unspecified => return,
-        };
-        let period = ms_to_samples(from_ms)..ms_to_samples(until_ms);
-        self.mixer.add_key_press(leg, KeyPress { capture, period, rtp });
+        if event.kind() == RecordingEventKind::MissingRtp {
+            let period_ms =
+                self.origin.relative_ms(event.from_ms)..self.origin.relative_ms(event.until_ms);
+            self.missing_rtp.add(capture, (event.channel(), event.leg), period_ms);
+        }
+        self.mixer.add_key_press(capture, self.origin, event);
     }
 
     /// Encodes the audio that no packet arriving after `received_until_ms` can change.
@@ -220,40 +214,47 @@ impl Assembler {
             legs.iter_mut().for_each(|(_, speech)| speech.bridge(bridged));
             bridged *= 2;
         }
-        let mut spans = Vec::new();
-        for ((channel, leg), speech) in legs {
-            let is_party = |span: &&RecordingSpan| {
-                (span.kind(), span.channel(), span.leg) == (RecordingSpanKind::Party, channel, leg)
-            };
-            let parties: Vec<_> = self.record.timeline.iter().filter(is_party).collect();
-            for range in speech.iter() {
-                let [from_ms, until_ms] =
-                    [range.start, range.end].map(|at| self.origin.unix_ms(at / SAMPLES_PER_MS));
-                let party = parties.iter().rfind(|party| party.from_ms < until_ms);
-                let party = party.or(parties.first()).map(|span| span.party.clone());
-                spans.push(RecordingSpan {
-                    kind: RecordingSpanKind::Speech.into(),
-                    from_ms,
-                    until_ms,
-                    party: party.unwrap_or_default(),
-                    channel: channel.into(),
-                    leg,
-                    ..RecordingSpan::default()
-                });
-            }
-        }
-        spans
+        let spans = legs.iter().flat_map(|(leg, speech)| {
+            let periods_ms =
+                speech.iter().map(|it| it.start / SAMPLES_PER_MS..it.end / SAMPLES_PER_MS);
+            periods_ms
+                .map(|period_ms| self.origin.speech_span(*leg, period_ms, &self.record.timeline))
+        });
+        spans.collect()
     }
 }
 
 impl Origin {
     /// The limit of about 35 years keeps all arithmetic on relative times from overflowing.
-    fn relative_ms(self, unix_ms: u64) -> i64 {
+    pub(crate) fn relative_ms(self, unix_ms: u64) -> i64 {
         (i128::from(unix_ms) - i128::from(self.0)).clamp(-1 << 40, 1 << 40) as i64
     }
 
-    fn unix_ms(self, relative_ms: i64) -> u64 {
+    pub(crate) fn unix_ms(self, relative_ms: i64) -> u64 {
         self.0.saturating_add_signed(relative_ms)
+    }
+
+    /// Returns the `SPEECH` entry for a period in which a leg's party spoke.
+    pub(crate) fn speech_span(
+        self,
+        (channel, leg): LegKey,
+        period_ms: Range<i64>,
+        timeline: &[RecordingSpan],
+    ) -> RecordingSpan {
+        let [from_ms, until_ms] = [period_ms.start, period_ms.end].map(|ms| self.unix_ms(ms));
+        let mut parties = timeline.iter().filter(|span| {
+            (span.kind(), span.channel(), span.leg) == (RecordingSpanKind::Party, channel, leg)
+        });
+        let party = parties.clone().rfind(|party| party.from_ms < until_ms).or(parties.next());
+        RecordingSpan {
+            kind: RecordingSpanKind::Speech.into(),
+            from_ms,
+            until_ms,
+            party: party.map(|span| span.party.clone()).unwrap_or_default(),
+            channel: channel.into(),
+            leg,
+            ..RecordingSpan::default()
+        }
     }
 }
 

@@ -1,9 +1,10 @@
 //! Prepares a recording or a voicemail for transcription, and measures a conversation.
 //!
 //! `windows` selects the speech that an engine may hear and divides it into turns, `turn_decoder`
-//! cuts that audio out of a recording's file, and `metrics` measures talk time, silence and
+//! cuts that audio out of a recording's file, `live_turns` finds the turns of a recording in progress, and `metrics` measures talk time, silence and
 //! interruptions. Times are milliseconds after the start of the audio.
 
+mod live_turns;
 mod metrics;
 #[cfg(test)]
 mod tests;
@@ -15,9 +16,10 @@ use std::ops::Range;
 use api_types::v1::{CallRecording, RecordingChannel, RecordingSpan, RecordingSpanKind};
 
 pub use self::{
+    live_turns::LiveTurnFinder,
     metrics::conversation_metrics,
     turn_decoder::TurnDecoder,
-    windows::{Turn, recording_windows, voicemail_windows},
+    windows::{TranscribedPeriod, Turn, is_transcribable, recording_windows, voicemail_windows},
 };
 use crate::assembly::time_ranges::TimeRanges;
 

@@ -22,8 +22,12 @@ use crate::{
     node_client::GrpcRequest,
 };
 
-/// The path of the long poll.
-pub(crate) const LONG_POLL_PATH: &str = "/api/Conversations/WaitForMessages";
+/// The paths of the requests that spend most of their time waiting.
+pub(crate) const LONG_POLL_PATHS: [&str; 3] = [
+    "/api/Conversations/WaitForMessages",
+    "/api/Assist/GetLiveTranscript",
+    "/api/Assist/SuggestSummary",
+];
 /// A node answers a long poll after 25 seconds. The rest allows for a failover.
 pub(crate) const LONG_POLL_TIMEOUT: Duration = Duration::from_secs(35);
 /// Maximum number of agents' and supervisors' long polls.

@@ -154,7 +154,7 @@ async fn route(
             desk.metrics.rest_latency.measure(handler).await
         }
         // The duration of a long poll is no latency.
-        crate::conversation_requests::LONG_POLL_PATH => {
+        path if crate::conversation_requests::LONG_POLL_PATHS.contains(&path) => {
             Box::pin(json_api_proxy::handle(&desk, request, address)).await
         }
         path if path.starts_with(json_api_proxy::PATH_PREFIX) => {

@@ -22,7 +22,7 @@ use crate::{
         ANONYMOUS_REQUEST_BYTES_MAX, BODY_TIMEOUT, LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX,
         REQUEST_BYTES_MAX,
     },
-    conversation_requests::{LONG_POLL_PATH, LONG_POLL_TIMEOUT, body_limit, may_be_large},
+    conversation_requests::{LONG_POLL_PATHS, LONG_POLL_TIMEOUT, body_limit, may_be_large},
     login,
     metrics::ApiRequestOutcome,
     node_client::{GrpcRequest, GrpcResponse, export_mark, is_idempotent, retry_after_seconds},
@@ -41,6 +41,8 @@ const PUBLIC_SERVICES: &[&str] = &[
     "Admin",
     "Agents",
     "Alerts",
+    "Assist",
+    "AssistReports",
     "Switches",
     "AuditLog",
     "Calls",
@@ -149,7 +151,7 @@ async fn proxy(
     // Apply the limits before the body is read, so that a rejected request costs little.
     let too_many = |limit| desk.too_many_requests(limit);
     let unknown_token = desk.limits.check_rate(token, address).map_err(too_many)?;
-    let is_long_poll = parts.uri.path() == LONG_POLL_PATH;
+    let is_long_poll = LONG_POLL_PATHS.contains(&parts.uri.path());
     let _permit = match is_anonymous {
         true => {
             desk.limits.acquire_anonymous_request().ok_or_else(|| login::queue_is_full(desk))?
@@ -198,7 +200,9 @@ async fn proxy(
         let result = match is_anonymous {
             true => login::send_anonymous(desk, name, &grpc_request, address).await,
             false if is_long_poll => {
-                desk.nodes.send_within(&grpc_request, Some(LONG_POLL_TIMEOUT)).await
+                desk.nodes
+                    .send_within(&grpc_request, time_limit(&method).max(Some(LONG_POLL_TIMEOUT)))
+                    .await
             }
             false => desk.nodes.send_within(&grpc_request, time_limit(&method)).await,
         };

@@ -48,3 +48,6 @@ pub const GONE_METADATA: &str = "cordboard-gone";
 
 /// The encoded `FileDescriptorSet` of all `.proto` files, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+
+/// The most characters of one statement in a summary.
+pub const SUMMARY_STATEMENT_CHARS_MAX: usize = 500;

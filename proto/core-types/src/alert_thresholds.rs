@@ -7,12 +7,12 @@ impl AlertMetric {
     pub const OF_QUEUE: [Self; 4] =
         [Self::WaitingCalls, Self::LongestWait, Self::ServiceLevel, Self::ReadyAgents];
     /// The metrics of an agent.
-    pub const OF_AGENT: [Self; 4] =
-        [Self::TalkTime, Self::WrapUpTime, Self::NotReadyTime, Self::EmergencyCall];
+    pub const OF_AGENT: [Self; 5] =
+        [Self::TalkTime, Self::WrapUpTime, Self::NotReadyTime, Self::EmergencyCall, Self::Category];
 
     /// Returns all metrics that have a threshold, those of queues first.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::OF_QUEUE.into_iter().chain(Self::OF_AGENT).filter(|it| *it != Self::EmergencyCall)
+        Self::OF_QUEUE.into_iter().chain(Self::OF_AGENT).filter(|it| !it.setting_name().is_empty())
     }
 
     /// Returns whether the metric describes an agent instead of a queue.
@@ -31,7 +31,7 @@ impl AlertMetric {
     #[must_use]
     pub const fn setting_name(self) -> &'static str {
         match self {
-            Self::Unspecified | Self::EmergencyCall => "",
+            Self::Unspecified | Self::EmergencyCall | Self::Category => "",
             Self::WaitingCalls => "waiting_calls",
             Self::LongestWait => "longest_wait_seconds",
             Self::ServiceLevel => "service_level_percent",
@@ -55,7 +55,7 @@ impl AlertMetric {
             Self::LongestWait => (60, 180),
             Self::ServiceLevel => (80, 60),
             // In a busy centre, it is normal that no agent is ready.
-            Self::ReadyAgents | Self::Unspecified | Self::EmergencyCall => (0, 0),
+            Self::ReadyAgents | Self::Unspecified | Self::EmergencyCall | Self::Category => (0, 0),
             Self::TalkTime => (1_800, 3_600),
             Self::WrapUpTime => (300, 600),
             Self::NotReadyTime => (3_600, 7_200),
@@ -91,7 +91,7 @@ impl AlertSettings {
     #[must_use]
     pub const fn threshold_of(&self, metric: AlertMetric) -> Option<AlertThreshold> {
         match metric {
-            AlertMetric::Unspecified | AlertMetric::EmergencyCall => None,
+            AlertMetric::Unspecified | AlertMetric::EmergencyCall | AlertMetric::Category => None,
             AlertMetric::WaitingCalls => self.waiting_calls,
             AlertMetric::LongestWait => self.longest_wait_seconds,
             AlertMetric::ServiceLevel => self.service_level_percent,

@@ -392,6 +392,8 @@ features! {
     /// A caller can ask a question to wait, gives a day and its time together, and is heard again after
     /// one failure of the engine.
     PatientSpeech = 16,
+    /// Calls have live transcripts, categories raise alerts, and agents are suggested replies and summaries.
+    AgentAssist = 16,
 }
 
 impl Feature {

@@ -69,21 +69,21 @@ struct Tone {
 }
 
 impl ToneFinder {
-    /// Searches a leg's buffer, which begins at `start`, up to [`SEARCH_AHEAD`]. What follows the buffer
-    /// is silence.
-    pub(super) fn search(&mut self, start: i64, audio: &LegAudio) {
+    /// Searches a period of a leg's buffer, which begins with that period. What follows the buffer is
+    /// silence. A period shorter than [`SEARCH_AHEAD`] can miss faint tones before a clear digit.
+    pub(super) fn search(&mut self, Range { start, end }: Range<i64>, audio: &LegAudio) {
         self.candidates.remove_ended(start);
         self.keying.remove_ended(start);
         self.position = self.position.max(start);
 
         let audio_end = start + audio.length();
-        while self.position < start + SEARCH_AHEAD {
+        while self.position < end {
             if self.position < audio_end {
                 self.push(Block::new(audio.narrowband_at(self.position - start)));
             } else if self.history.iter().any(|block| block.energy > 0.0) {
                 self.push(Block::SILENT);
             } else {
-                self.position = start + SEARCH_AHEAD;
+                self.position = end;
             }
         }
     }

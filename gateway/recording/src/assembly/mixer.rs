@@ -6,23 +6,27 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use api_types::v1::{RecordingChannel, RecordingGapCause, RecordingTrack};
+use api_types::v1::{
+    RecordingChannel, RecordingEvent, RecordingEventKind, RecordingGapCause, RecordingTrack,
+};
 use media::Codec;
 use media::decoding::{SampleRate, Upsampler};
 
 use super::dtmf_removal::{SEARCH_AHEAD, ToneFinder};
 use super::leg_audio::LegAudio;
-use super::ms_to_samples;
 use super::playout_clock::DELAY_MAX;
 use super::rtp_stream::{Packet, RtpStream};
 use super::speech_detection::SpeechDetector;
 use super::telephone_events::KeyPress;
 use super::time_ranges::TimeRanges;
+use super::{DURATION_MS_MAX, Origin, ms_to_samples};
 use crate::frame::{FRAME_SAMPLES, Frame, SAMPLES_PER_MS, StereoFrame, stride};
 
 /// Packets are decoded if they arrived up to this long after the frame that is being mixed. A delayed
 /// packet may belong to that frame, and a DTMF tone is only recognised some time after its start.
 const DECODE_AHEAD: i64 = DELAY_MAX + SEARCH_AHEAD;
+/// How much audio a live mixer needs after a frame. It uses more if that has arrived.
+const LIVE_AHEAD: i64 = ms_to_samples(120);
 /// A stream without packets for this long is forgotten.
 const STREAM_IDLE: i64 = ms_to_samples(5_000);
 /// A capture counts as receiving a leg between two packets that are at most this far apart.
@@ -37,12 +41,14 @@ const KEY_PRESSES_MAX: usize = 1_000;
 /// The leg number of the prompts and music that the gateway played.
 const PLAYBACK_LEG: u32 = 0;
 
-pub(super) type LegKey = (RecordingChannel, u32);
+pub(crate) type LegKey = (RecordingChannel, u32);
 
-pub(super) struct Mixer {
+pub(crate) struct Mixer {
     /// The start of the next frame.
     position: i64,
     end: i64,
+    /// True if a frame is mixed as soon as possible, although a late packet may still belong to it.
+    is_live: bool,
     pauses: TimeRanges,
     legs: BTreeMap<LegKey, Leg>,
     /// The audio of the packet that was decoded last.
@@ -79,6 +85,7 @@ impl Mixer {
         Mixer {
             position: 0,
             end: ms_to_samples(duration_ms),
+            is_live: false,
             pauses: pauses.collect(),
             legs: BTreeMap::new(),
             decoded: Vec::new(),
@@ -86,13 +93,19 @@ impl Mixer {
         }
     }
 
+    /// Starts to mix a recording that is still in progress, from any position.
+    pub(crate) fn live(from_ms: i64) -> Mixer {
+        let mixer = Mixer::new(DURATION_MS_MAX as i64, &TimeRanges::default());
+        Mixer { position: ms_to_samples(from_ms), is_live: true, ..mixer }
+    }
+
     /// Returns the start of the next frame.
-    pub(super) fn position_ms(&self) -> i64 {
+    pub(crate) fn position_ms(&self) -> i64 {
         self.position / SAMPLES_PER_MS
     }
 
     /// Queues a track of the chunk that starts at `from_ms`, or returns why its audio is missing.
-    pub(super) fn add_track(
+    pub(crate) fn add_track(
         &mut self,
         capture: usize,
         from_ms: i64,
@@ -131,8 +144,18 @@ impl Mixer {
         Ok(())
     }
 
-    /// Silences a leg around a key press.
-    pub(super) fn add_key_press(&mut self, key: LegKey, press: KeyPress) {
+    /// Silences a leg around an event, if it is a key press.
+    pub(crate) fn add_key_press(&mut self, capture: usize, origin: Origin, event: &RecordingEvent) {
+        let rtp = match event.kind() {
+            RecordingEventKind::TelephoneEvent => Some((event.ssrc, event.rtp_timestamp)),
+            RecordingEventKind::InfoDigit => None,
+            RecordingEventKind::MissingRtp | RecordingEventKind::Unspecified => return,
+        };
+        let [from, until] =
+            [event.from_ms, event.until_ms].map(|ms| ms_to_samples(origin.relative_ms(ms)));
+        let press = KeyPress { capture, period: from..until, rtp };
+
+        let key = (event.channel(), event.leg);
         if !self.legs.contains_key(&key) && self.legs.len() == LEGS_MAX {
             return;
         }
@@ -146,18 +169,21 @@ impl Mixer {
 
     /// Returns the next frame, unless packets that arrive after `received_until_ms` could change it
     /// or the recording has ended.
-    pub(super) fn next_frame(&mut self, received_until_ms: i64) -> Option<StereoFrame> {
+    pub(crate) fn next_frame(&mut self, received_until_ms: i64) -> Option<StereoFrame> {
         let frame = self.position..self.position + FRAME_SAMPLES as i64;
-        let decode_until = frame.end + DECODE_AHEAD;
-        if frame.start >= self.end || decode_until + DELAY_MAX > ms_to_samples(received_until_ms) {
+        let received_until = ms_to_samples(received_until_ms);
+        let needed = if self.is_live { LIVE_AHEAD } else { DECODE_AHEAD + DELAY_MAX };
+        if frame.start >= self.end || frame.end + needed > received_until {
             return None;
         }
+        let decode_until = received_until.min(frame.end + DECODE_AHEAD);
+        let search_until = (frame.start + SEARCH_AHEAD).min(decode_until - LIVE_AHEAD / 2);
 
         let mut sums = [ChannelSum::SILENT; 2];
         for ((channel, _), leg) in &mut self.legs {
             leg.decode(frame.start, decode_until, &mut self.decoded);
             leg.place_key_presses(frame.start, decode_until);
-            leg.tone_finder.search(frame.start, &leg.audio);
+            leg.tone_finder.search(frame.start..search_until, &leg.audio);
             let sum =
                 sums[usize::from(*channel != RecordingChannel::Customer)].at(leg.audio.rate());
             let Some(mut audio) = leg.audio.take_frame() else { continue };
@@ -182,9 +208,14 @@ impl Mixer {
     }
 
     /// Returns when each party spoke.
-    pub(super) fn speech(&self) -> Vec<(LegKey, TimeRanges)> {
+    pub(crate) fn speech(&self) -> Vec<(LegKey, TimeRanges)> {
         let parties = self.legs.iter().filter(|((_, number), _)| *number != PLAYBACK_LEG);
         parties.map(|(key, leg)| (*key, leg.speech.spans(self.end).without(&self.pauses))).collect()
+    }
+
+    /// Forgets the speech that ended before a position.
+    pub(crate) fn forget_speech(&mut self, before_ms: i64) {
+        self.legs.values_mut().for_each(|leg| leg.speech.forget(ms_to_samples(before_ms)));
     }
 }
 

@@ -44,6 +44,11 @@ impl SpeechDetector {
         }
     }
 
+    /// Forgets the spans that ended before a position.
+    pub(crate) fn forget(&mut self, before: i64) {
+        self.spans.remove_ended(before);
+    }
+
     /// Returns the spans of speech before `end`.
     pub(crate) fn spans(&self, end: i64) -> TimeRanges {
         self.spans.within(0..end).filter(|span| span.end - span.start >= SPEECH_MIN).collect()

@@ -55,14 +55,14 @@ fn windows_leave_out_holds_pauses_gaps_and_the_time_before_a_party_joins() {
     let (from_ms, until_ms) = (START_MS + 51_000, START_MS + 55_000);
     recording.gaps = vec![RecordingGap { from_ms, until_ms, ..RecordingGap::default() }];
     assert_eq!(
-        describe(&recording_windows(&recording)),
+        describe(&recording_windows(&recording, &[])),
         ["anna: 5000..6200", ": 8800..10000 28800..30000 40000..41200 49800..51000"]
     );
 }
 
 #[test]
 fn a_short_pause_continues_a_turn_and_mixed_speech_is_sent_once() {
-    let windows = recording_windows(&call([
+    let windows = all_windows(&call([
         span(Speech, 2, 1_000..2_000),
         span(Speech, 2, 3_000..4_000),
         span(Speech, 3, 3_500..6_000),
@@ -75,7 +75,7 @@ fn a_short_pause_continues_a_turn_and_mixed_speech_is_sent_once() {
 #[test]
 fn windows_are_filled_but_never_exceed_the_limit() {
     let turns = (0..20).map(|turn| span(Speech, 1, turn * 5_000 + 500..turn * 5_000 + 2_500));
-    let windows = recording_windows(&call(turns.chain([span(Speech, 2, 120_000..190_000)])));
+    let windows = all_windows(&call(turns.chain([span(Speech, 2, 120_000..190_000)])));
     assert_eq!(windows.iter().map(Vec::len).collect::<Vec<_>>(), [9, 9, 2, 1, 1, 1]);
     for window in windows {
         let length_ms: u64 = window.iter().map(|turn| turn.audio_ms() + TURN_GAP_MS).sum();
@@ -117,4 +117,8 @@ fn metrics_cover_only_the_conversation() {
     };
     assert_eq!(metrics, expected);
     assert_eq!(conversation_metrics(&call([])), ConversationMetrics::default());
+}
+
+fn all_windows(recording: &CallRecording) -> Vec<Vec<Turn>> {
+    recording_windows(recording, &[])
 }

@@ -19,7 +19,7 @@ pub(super) const WINDOW_MS_MAX: u64 = 28_000;
 /// What each turn adds to the length of a window besides its audio.
 pub(super) const TURN_GAP_MS: u64 = 600;
 /// The audio that is kept around speech, because its first and last sounds are often quiet.
-const PADDING_MS: i64 = 200;
+pub(super) const PADDING_MS: i64 = 200;
 /// What remains of speech next to a hold or a pause is dropped if it is no longer than this.
 const CLIP_MS_MIN: i64 = PADDING_MS + 50;
 /// A longer pause ends a turn.
@@ -38,8 +38,11 @@ pub struct Turn {
     pub clips_ms: Vec<Range<u64>>,
 }
 
+/// A period of one channel that a live transcript has covered.
+pub type TranscribedPeriod = (RecordingChannel, Range<u64>);
+
 /// A speaker's channel and leg.
-type Speaker = (RecordingChannel, u32);
+pub(super) type Speaker = (RecordingChannel, u32);
 
 struct Clip<'a> {
     speaker: Speaker,
@@ -65,18 +68,42 @@ impl Turn {
         self.end_ms()
     }
 
-    pub(super) fn end_ms(&self) -> u64 {
+    /// Returns the end of the turn in the recording.
+    pub fn end_ms(&self) -> u64 {
         self.clips_ms.last().map_or(0, |clip| clip.end)
     }
 }
 
 /// Returns the windows of a recording in the order in which they end. They contain only the speech
-/// of the parties, and nothing from a hold, a pause or a gap.
-pub fn recording_windows(recording: &CallRecording) -> Vec<Vec<Turn>> {
+/// of the parties, and nothing from a hold, a pause, a gap or the periods that are `done`.
+pub fn recording_windows(recording: &CallRecording, done: &[TranscribedPeriod]) -> Vec<Vec<Turn>> {
+    pack(recording_turns(recording, done))
+}
+
+/// Returns a test of whether a period is free of holds and pauses, which may be reported after it
+/// has been transcribed.
+pub fn is_transcribable(recording: &CallRecording) -> impl Fn(&Range<u64>) -> bool + use<> {
+    let kinds = [RecordingSpanKind::Hold, RecordingSpanKind::Pause];
+    let excluded: TimeRanges =
+        kinds.into_iter().flat_map(|kind| spans(recording, kind)).map(|it| it.1).collect();
+    move |period| excluded.within(period.start as i64..period.end as i64).next().is_none()
+}
+
+/// Returns the turns in the order in which they begin.
+pub(super) fn recording_turns(
+    recording: &CallRecording,
+    done: &[TranscribedPeriod],
+) -> Vec<(Speaker, Turn)> {
     let parties: Vec<_> = spans(recording, RecordingSpanKind::Party).collect();
     let mut speech: Vec<_> = spans(recording, RecordingSpanKind::Speech).collect();
     speech.sort_by_key(|(span, period)| (period.start, span.channel, span.leg));
-    let excluded = excluded_periods(recording);
+    let excluded = [RecordingChannel::Customer, RecordingChannel::Agent].map(|channel| {
+        let own = done.iter().filter(|(own, _)| *own == channel);
+        let mut excluded = excluded_periods(recording);
+        excluded.extend(own.map(|(_, period)| period.start as i64..period.end as i64));
+        excluded
+    });
+
     let duration_ms = recording.duration_ms.min(crate::DURATION_MS_MAX) as i64;
     let (mut clips, mut channel_ends) = (Vec::new(), BTreeMap::new());
     for (span, period) in speech.into_iter().filter(|(_, period)| !period.is_empty()) {
@@ -95,12 +122,13 @@ pub fn recording_windows(recording: &CallRecording) -> Vec<Vec<Turn>> {
         let start = (period.start - PADDING_MS).max(bounds.start).max(*channel_end);
         let end = (period.end + PADDING_MS).min(bounds.end);
         *channel_end = end.max(*channel_end);
-        let allowed = std::iter::once(start..end).collect::<TimeRanges>().without(&excluded);
+        let excluded = &excluded[usize::from(span.channel() != RecordingChannel::Customer)];
+        let allowed = std::iter::once(start..end).collect::<TimeRanges>().without(excluded);
         let periods = allowed.iter().flat_map(split);
         clips.extend(periods.map(|period| Clip { speaker, party: &span.party, period }));
     }
     clips.sort_by_key(|clip| clip.period.start);
-    pack(join_turns(clips))
+    join_turns(clips)
 }
 
 /// Finds the speech in a voicemail's samples at 8 kHz, and returns its windows.

@@ -1,6 +1,6 @@
 //! Raises, escalates and resolves the alerts about queues and agents (ADR 0122).
 //!
-//! Only an emergency call raises its alert itself, so alerts cost other calls nothing. Once a second,
+//! Only emergency calls and categories raise their alerts themselves, so alerts cost other calls nothing. Once a second,
 //! the leader compares the tenant with its thresholds (`tenant_views::alert_evaluation`), and submits
 //! `UpdateAlerts` only if something differs or is due. Each notification follows from a committed
 //! change, so a new leader neither repeats nor loses one.
@@ -9,7 +9,7 @@ mod alert_outbox;
 mod alert_store;
 
 use core_types::v1::{
-    AlertDigestLine, AlertEvent, AlertRecord, EmergencyCall, ExternalServiceRequest,
+    AlertDigestLine, AlertEvent, AlertRecord, CategoryMatch, EmergencyCall, ExternalServiceRequest,
     ReportAlertEmail, UpdateAlerts,
 };
 
@@ -46,15 +46,40 @@ pub(crate) fn update_alerts(
     let measurements = update.measurements.into_iter();
     let mut records: Vec<_> = measurements.filter_map(|it| store.measure(it, now)).collect();
     records.extend(store.resolve_due(now, resolve_ms));
+    announce(cx, records);
+    Ok(CommandAccepted)
+}
+
+/// Alerts the supervisors of a call's agent to the categories that its live transcript matches.
+pub(crate) fn report_category_match(
+    cx: &mut Context<impl HasAlerts>,
+    found: CategoryMatch,
+) -> CommandReply {
+    for name in &found.categories {
+        cx.check_name("a category", name)?;
+    }
+    let key = cx.calls.live_call_key(found.call)?;
+    let Some(agent) = cx.calls[key].connected_agents().next() else {
+        return stale("the call has no agent");
+    };
+
+    let agent = cx.router[agent].name().to_string();
+    let now = cx.now;
+    let records = cx.parts.alerts_mut().raise_category(agent, found, now);
+    announce(cx, records);
+    Ok(CommandAccepted)
+}
+
+fn announce(cx: &mut Context<impl HasAlerts>, records: Vec<AlertRecord>) {
     for record in records {
-        // The end of an emergency call's hour says nothing about the emergency.
-        if record.emergency_call.is_none() || record.event() != AlertEvent::Resolved {
+        // The end of an alert about a call says nothing about its cause.
+        let is_about_call = record.emergency_call.is_some() || record.category_match.is_some();
+        if !is_about_call || record.event() != AlertEvent::Resolved {
             queue_emails(cx, &record, Vec::new());
         }
         cx.write_record(RecordKind::Alert(record));
     }
     begin_due_emails(cx);
-    Ok(CommandAccepted)
 }
 
 /// Announces an agent's emergency call, unless that has been done. `notify` lists further recipients.

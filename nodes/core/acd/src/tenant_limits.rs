@@ -52,6 +52,8 @@ pub const TRANSFER_EXCLUSION_MS: u64 = 15_000;
 pub const OUTBOUND_RING_MS: u64 = 180_000;
 /// Only the caller gives up an emergency call. This limit merely frees a call that is stuck.
 pub const EMERGENCY_RING_MS: u64 = 86_400_000;
+/// The most categories that one alert names.
+pub(crate) const ALERT_CATEGORIES_MAX: usize = 1_000;
 /// How long an emergency call's alert stays active, and a call back rings its agent.
 pub const EMERGENCY_ALERT_MS: u64 = 3_600_000;
 /// How long a call back from the emergency services rings each agent.

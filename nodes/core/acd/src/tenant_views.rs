@@ -8,6 +8,7 @@ mod conversation_queries;
 mod desk_live_updates;
 pub(crate) mod flow_progress;
 mod interval_queries;
+mod live_recordings;
 mod part_queries;
 mod schedule_status;
 pub mod text_flows;

@@ -688,6 +688,9 @@ fn query_tenant(tenant: &acd::Tenant, about: PeerQuery, now_ms: u64) -> PeerQuer
         PeerQuery::Alerts(_) => {
             PeerQueryResult::Alerts(proto::v1::AlertList { alerts: result.alerts() })
         }
+        PeerQuery::LiveRecordings(query) => {
+            PeerQueryResult::LiveRecordings(result.live_recordings(&query))
+        }
         PeerQuery::Conversations(query) => {
             PeerQueryResult::Conversations(result.conversations(&query))
         }

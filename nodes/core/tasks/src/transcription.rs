@@ -1,5 +1,6 @@
 //! Prepares the tasks that transcribe call recordings and voicemail. The workers schedule them.
 
+mod live_calls;
 mod voicemail_texts;
 
 use std::time::Duration;
@@ -20,7 +21,10 @@ use proto::v1::{
 
 use crate::webhook_delivery::subscriptions;
 
-pub(crate) use self::voicemail_texts::{VoicemailText, VoicemailTexts};
+pub(crate) use self::{
+    live_calls::tenants_with_live_transcripts,
+    voicemail_texts::{VoicemailText, VoicemailTexts},
+};
 
 /// Timeout for a query to a shard.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,7 +37,7 @@ pub(crate) struct TranscriptionTasks {
 }
 
 impl TranscriptionTasks {
-    /// Adds a tenant's settings and a voicemail's audio to a job's task. A job for all tenants has
+    /// Adds a tenant's settings, and a voicemail's audio or the live calls, to a job's task. A job for all tenants has
     /// no `tenant`. Returns `None` if this node does not lead the directory.
     pub(crate) async fn add_settings(
         &self,
@@ -46,12 +50,20 @@ impl TranscriptionTasks {
         let task = queries.read_directory_as_leader(read).await.ok()?;
 
         let mut operation = requested.operation;
-        if let Some(Operation::TranscribeVoicemail(voicemail)) = &mut operation
-            && task.policy().covers_voicemail()
-        {
-            self.load_audio(task.tenant_number, voicemail).await;
+        let mut gateway = String::new();
+        match &mut operation {
+            Some(Operation::TranscribeVoicemail(voicemail)) if task.policy().covers_voicemail() => {
+                self.load_audio(task.tenant_number, voicemail).await;
+            }
+            Some(Operation::ListLiveJobs(list)) => list.jobs = self.live_jobs().await,
+            // A tenant that no longer exists has this policy, and no shard.
+            Some(Operation::FollowCalls(list)) if task.policy().covers_recordings() => {
+                gateway = requested.gateway;
+                *list = self.live_recordings(task.tenant_number, &gateway).await?;
+            }
+            _ => {}
         }
-        Some(TranscriptionTask { now_ms: now_us() / 1_000, operation, ..task })
+        Some(TranscriptionTask { now_ms: now_us() / 1_000, operation, gateway, ..task })
     }
 
     /// Leaves the audio empty if it is unavailable, so that the worker schedules a retry.

@@ -76,7 +76,7 @@ pub(crate) struct NodeArgs {
     pub(crate) config: NodeConfig,
     /// Whether the node runs a worker in its own process: true or false. The embedded worker takes
     /// the tasks that no separate worker can take, and is configured by the flags for the voicemail
-    /// store, the history database, call recordings, TTS, STT, SMTP and outbound HTTP.
+    /// store, the history database, call recordings, TTS, STT, the language model, SMTP and outbound HTTP.
     #[arg(
         long,
         env = "CORDBOARD_EMBEDDED_WORKER",

@@ -34,6 +34,7 @@ impl_grpc_client! {
     v1::agents_client::AgentsClient<Channel> => 4 * MIB,
     v1::switches_client::SwitchesClient<Channel> => 64 * MIB,
     v1::alerts_client::AlertsClient<Channel> => 64 * MIB,
+    v1::assist_client::AssistClient<Channel> => 64 * MIB,
     v1::audit_log_client::AuditLogClient<Channel> => 16 * MIB,
     v1::audit_trail_client::AuditTrailClient<Channel> => 64 * MIB,
     v1::calls_client::CallsClient<Channel> => 4 * MIB,

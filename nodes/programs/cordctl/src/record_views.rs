@@ -11,10 +11,10 @@ use proto::mos;
 use proto::v1::{
     AgentRecord, AlertRecord, AttemptStage, AuditRecord, CallEventRecord, CallLegRecord,
     CallOutcome, CallPart, CallRecord, CallSegment, CallVariable, CampaignAttemptRecord, Candidate,
-    DecisionRecord, DispositionRecord, DoNotCallRecord, EmergencyCall, Exclusion, IntervalRecord,
-    MailRecord, MediaQualityRecord, RecognitionOutcome, Record, RecordingRecord, RecordingSpan,
-    RtpStatistics, SipLadderStep, SmsRequestRecord, StepRecord, SurveyAnswer, TransferRecord,
-    Utterance, Visit, VoicemailRecord, Work, record::Kind,
+    CategoryMatch, DecisionRecord, DispositionRecord, DoNotCallRecord, EmergencyCall, Exclusion,
+    IntervalRecord, MailRecord, MediaQualityRecord, RecognitionOutcome, Record, RecordingRecord,
+    RecordingSpan, RtpStatistics, SipLadderStep, SmsRequestRecord, StepRecord, SurveyAnswer,
+    TransferRecord, Utterance, Visit, VoicemailRecord, Work, record::Kind,
 };
 
 use crate::{
@@ -133,7 +133,10 @@ impl_to_json! { AlertRecord as it =>
     event = it.event().word(), metric = it.metric().word(), severity = it.severity().word(),
     queue: Nullable, agent: Nullable, value, threshold, raised_at_ms,
     emergency_call: OmitEmpty = it.emergency_call.as_deref(),
+    category_match: OmitEmpty = it.category_match.as_deref(),
 }
+
+impl_to_json! { CategoryMatch => call: Hex, categories }
 
 impl_to_json! { EmergencyCall => call, number, location: Nullable, callback_number, dialled_at_ms }
 

@@ -9,6 +9,7 @@ pub(crate) mod campaigns;
 pub(crate) mod categories;
 pub(crate) mod channel_settings;
 mod destinations;
+mod disposition_examples;
 pub(crate) mod document_parser;
 pub(crate) mod evaluation_forms;
 mod expression_yaml;

@@ -80,6 +80,10 @@ pub const OVERFLOW_STEPS_MAX: usize = 32;
 pub const JOIN_RULES_MAX: usize = 32;
 /// Maximum number of answer fields in a queue's call script.
 pub const SCRIPT_FIELDS_MAX: usize = 20;
+/// Maximum number of entries in a queue's `disposition_examples`.
+pub const DISPOSITIONS_WITH_EXAMPLES_MAX: usize = 100;
+/// Maximum number of examples in all of those entries together.
+pub const DISPOSITION_EXAMPLES_MAX: usize = 1_000;
 /// Maximum number of announcements per queue.
 pub const ANNOUNCEMENTS_MAX: usize = 32;
 /// Maximum number of agent states, such as ready or talking, that one routing condition can list.

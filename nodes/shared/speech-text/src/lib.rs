@@ -3,6 +3,7 @@
 //! - IVR flows use [`hints`] and [`interpret`] to turn an utterance into an intent, digits, a slot
 //!   value or a command.
 //! - With an embeddings service, an [`IntentClassifier`] adds the [`Meaning`] of an utterance.
+//! - A [`ReplyIndex`] finds the saved replies for a request.
 //! - Transcripts use [`is_hallucination`] and [`redact`].
 //! - Search and categories use [`index_terms`], [`SearchQuery`] and [`contains_phrase`].
 //!
@@ -35,7 +36,7 @@ mod yes_no;
 
 pub use hallucinations::is_hallucination;
 pub use hint_list::{expects_one_digit, hints};
-pub use meaning::{Embedding, IntentClassifier, Meaning};
+pub use meaning::{Embedding, IntentClassifier, Meaning, ReplyIndex, ReplyQuestions};
 pub use recognition::{Heard, interpret, interpret_heard, match_sentence, meaning_input};
 pub use redaction::{KeptNumbers, REDACTED, Utterance, redact, redact_digits};
 pub use search::{Hyphen, QueryError, SearchQuery, Spelling, contains_phrase, index_terms};

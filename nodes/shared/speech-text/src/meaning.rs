@@ -6,12 +6,14 @@
 
 mod background;
 mod matrix;
+mod reply_index;
 
 use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
 use core_types::v1::{GrammarIntent, IntentScore, SpeechGrammar};
 
 use self::matrix::{Matrix, dot};
+pub use self::reply_index::{ReplyIndex, ReplyQuestions};
 use crate::{language::Language, stemming::stem, tokenizer::words, yes_no::Answer};
 
 /// The default of `confirm-threshold`. Calibration moves the menu's derived threshold to this score.
@@ -102,6 +104,13 @@ struct Class {
     rows: Range<usize>,
     /// The regression's weight of each embedding.
     weights: Vec<f32>,
+}
+
+impl Meaning {
+    /// Returns the closest intent, if a menu would offer it by default.
+    pub fn plausible_intent(&self) -> Option<&IntentScore> {
+        self.intents.first().filter(|best| best.score >= CONFIRM_SCORE)
+    }
 }
 
 impl IntentClassifier {

@@ -27,8 +27,8 @@ pub struct Utterance<'a> {
     pub is_agent: bool,
     /// The text, which may already contain [`REDACTED`].
     pub text: &'a str,
-    /// True if speech near this utterance has not been transcribed yet. Its dates and its numbers
-    /// of three or more digits might turn out to be card data, so they are redacted.
+    /// True if speech near this utterance has not been transcribed yet. Its dates, its numbers of
+    /// three or more digits and a customer's last number might turn out to be card data, so they are redacted.
     pub lacks_context: bool,
 }
 

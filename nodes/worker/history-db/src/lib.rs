@@ -22,7 +22,7 @@
 //! 3. Transactions and statements: `database`, `number_index`, `statement` and `visibility`.
 //! 4. Tables that several features use: `contacts`, `erased_calls`, `webhook_outbox`,
 //!    `do_not_call` and `message_delivery`.
-//! 5. Features: `transcript_queries`, `transcripts`, `recordings`, `sms`, `campaigns`, `quality`,
+//! 5. Features: `assist`, `transcript_queries`, `transcripts`, `recordings`, `sms`, `campaigns`, `quality`,
 //!    `planning`, `queries`, `text_contacts`, `conversations` and `job_queue`.
 //! 6. Operations on all features: `erasure`, `ingest`, `retention`, `deadline_repair`, `recovery`,
 //!    `tables`, `tenant_deletion` and `copy`.
@@ -31,6 +31,7 @@
 #[macro_use]
 pub mod row;
 
+pub mod assist;
 mod backfill;
 mod call_legs;
 mod campaigns;

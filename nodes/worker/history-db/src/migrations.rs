@@ -125,6 +125,7 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(include_str!("../migrations/0003_figure_views.sql")),
         Script::Postgres(include_str!("../migrations/0003_figures_postgres.sql")),
         Script::Portable(include_str!("../migrations/0003_conversations.sql")),
+        Script::Portable(include_str!("../migrations/0003_assist.sql")),
     ]),
 ];
 
@@ -150,6 +151,8 @@ pub(crate) const CALLER_ID_SCHEMA: i64 = schema_for(Feature::CampaignCallerIds.s
 pub(crate) const IMPORT_MAPPING_SCHEMA: i64 = schema_for(Feature::ImportMappings.since());
 /// The schema version with blocked senders and the purposes of text messages.
 pub(crate) const CONVERSATION_TURN_SCHEMA: i64 = schema_for(Feature::ConversationTurns.since());
+/// The schema version with live transcripts and summaries.
+pub(crate) const ASSIST_SCHEMA: i64 = schema_for(Feature::AgentAssist.since());
 
 /// The key of the PostgreSQL advisory lock that a migrating worker holds: "cordbord" in ASCII.
 const ADVISORY_LOCK: i64 = 0x636f_7264_626f_7264;

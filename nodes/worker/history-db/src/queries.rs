@@ -119,6 +119,9 @@ async fn answer_plain_query(
         Plain::GetUnmatchedSpeechReport(request, responder) => {
             responder.all(unmatched_speech::report(db, task, &request).await?)
         }
+        Plain::GetSuggestionReport(_, responder) => {
+            responder.all(crate::assist::suggestion_report::run(db, task).await?)
+        }
         Plain::ListForecastOverrides(request, responder) => {
             responder.all(forecast_overrides::run(db, task, &request).await?)
         }

@@ -68,6 +68,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("job_leases", Recomputed),
     ("journal_positions", Recomputed),
     ("journal_totals", Recomputed),
+    ("live_transcripts", Recomputed),
     ("mailbox_cursors", Recomputed),
     ("message_fingerprints", Recomputed),
     ("message_journal_entries", Recomputed),
@@ -117,6 +118,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("stored_evaluations", WrittenByUsers),
     ("stored_recordings", WrittenByUsers),
     ("stored_shifts", WrittenByUsers),
+    ("stored_summaries", WrittenByUsers),
     ("webhooks", WrittenByUsers),
 ];
 

@@ -97,7 +97,7 @@ const MAILBOX_IMPORT: JobKind = JobKind {
 };
 
 /// All kinds of job.
-pub static KINDS: [JobKind; 16] = [
+pub static KINDS: [JobKind; 17] = [
     HISTORY_RETENTION,
     JobKind {
         id: Id::RecordingProcessing,
@@ -153,6 +153,20 @@ pub static KINDS: [JobKind; 16] = [
         retry_ms: 500,
         find: Some(|round| Box::pin(find_transcripts(round))),
         run: |round| Box::pin(transcribe(round)),
+        ..HISTORY_RETENTION
+    },
+    // A round lasts while its gateway has calls, so that one worker keeps their audio.
+    JobKind {
+        id: Id::LiveTranscription,
+        name: "live_transcription",
+        capability: WorkerCapability::Transcription,
+        rounds_max: 256,
+        reserve: 128,
+        poll_ms: 500,
+        interval_ms: 0,
+        retry_ms: 500,
+        find: Some(|round| Box::pin(find_live_calls(round))),
+        run: |round| Box::pin(follow_calls(round)),
         ..HISTORY_RETENTION
     },
     // Old transcripts must expire, and the backlog must be measured, even if no worker has an engine.
@@ -342,6 +356,19 @@ async fn transcribe(mut round: Round) -> Outcome {
         sleep(TRANSCRIPTION_FAILURE_PAUSE).await;
     }
     result.map(drop)
+}
+
+async fn find_live_calls(mut round: Round) -> Outcome<Vec<DueJob>> {
+    let jobs = round.run(transcription::ListLiveJobs(Default::default())).await?;
+    Ok(jobs
+        .into_iter()
+        .map(|it| DueJob::new(Id::LiveTranscription, it.tenant, it.gateway, 1))
+        .collect())
+}
+
+async fn follow_calls(mut round: Round) -> Outcome {
+    while round.run(transcription::FollowCalls(Default::default())).await?.has_more {}
+    Ok(())
 }
 
 async fn expire_transcripts(mut round: Round) -> Outcome {

@@ -10,6 +10,7 @@
 //! To add a kind of task, add it to the `Task` message, declare it in `api_types::worker_tasks`, and
 //! run it in `TaskExecutor::execute`.
 
+mod assist;
 mod email;
 mod external_routing;
 mod history_tasks;
@@ -52,6 +53,7 @@ use tokio_stream::wrappers::ReceiverStream;
 pub use mail::is_parser_panic;
 
 pub use crate::{
+    assist::LanguageModelConfig,
     email::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode},
     http_transport::OutboundHttpConfig,
     recordings::{RecordingConfig, create_master_key_file, generate_first_master_key},

@@ -4,6 +4,7 @@
 //! the formats. This module moves data between them and the recording store.
 
 mod assembly_job;
+mod chunk_feed;
 mod chunk_lookup;
 mod conversion;
 mod day_listings;
@@ -44,6 +45,12 @@ use proto::v1::{
 };
 use recording::MasterKeys;
 
+pub(crate) use self::{
+    chunk_feed::{CATCH_UP_MS, ChunkFeed},
+    recording_error::RecordingError,
+    recording_metrics::RecordingMetrics,
+    turn_reader::TurnReader,
+};
 pub use self::{
     first_master_key::generate_first_master_key,
     recording_config::{RecordingConfig, create_master_key_file},
@@ -52,9 +59,6 @@ use self::{
     job_runner::JobRunner,
     recording_store::{EncryptedMessageObjects, RecordingStore},
     task_context::{Resources, TaskContext},
-};
-pub(crate) use self::{
-    recording_error::RecordingError, recording_metrics::RecordingMetrics, turn_reader::TurnReader,
 };
 
 /// A worker's access to call recordings. Dropping it stops the running jobs.

@@ -34,8 +34,14 @@ use health::DependencyKind;
 use tokio::time::{Instant, sleep, timeout};
 
 pub use self::config::SttConfig;
-use self::{command_engine::CommandEngine, embeddings::IntentEmbeddings, http_engine::HttpEngine};
-pub(crate) use self::{error::SttError, metrics::SttMetrics};
+use self::{command_engine::CommandEngine, http_engine::HttpEngine};
+pub(crate) use self::{
+    config::read_key,
+    embeddings::IntentEmbeddings,
+    error::SttError,
+    http_engine::{endpoint, read_body, root_cause},
+    metrics::SttMetrics,
+};
 
 /// Time limit for a live request, including the fallback engine.
 const LIVE_TIMEOUT: Duration = Duration::from_secs(6);

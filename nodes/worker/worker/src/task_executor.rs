@@ -35,6 +35,7 @@ use tokio_stream::{Stream, StreamExt as _};
 
 use self::report_throttle::ReportThrottle;
 use crate::{
+    assist::Assistant,
     email::Mailer,
     external_routing::ExternalRoutingClient,
     history_tasks::{HistoryDatabase, database_failure, run_database_task},
@@ -74,6 +75,7 @@ pub(crate) struct TaskExecutor {
     has_tts_flags: bool,
     stt: Option<SttEngine>,
     transcriber: Option<Transcriber>,
+    assistant: Assistant,
     store: Option<VoicemailObjectStore>,
     /// The hash of the voicemail store's URL. Nodes receive the hash because the URL may contain
     /// credentials.
@@ -124,6 +126,12 @@ impl TaskExecutor {
         )?;
         let stt = config.stt.engine(&transport, metrics.stt.clone())?;
         let tts = config.speech.engine(&transport);
+        let assistant = Assistant {
+            embeddings: stt
+                .as_ref()
+                .map_or_else(|| config.stt.embeddings(&transport), |it| Ok(it.embeddings()))?,
+            model: config.language_model.open(&transport, &metrics.health)?,
+        };
 
         if tts.is_some() {
             metrics.health.declare(DependencyKind::TextToSpeech.single());
@@ -144,6 +152,7 @@ impl TaskExecutor {
             ),
             tts,
             transcriber: stt.clone().map(Transcriber::new),
+            assistant,
             stt,
             transport,
             store,
@@ -177,10 +186,8 @@ impl TaskExecutor {
             self.recordings.as_ref().map(|_| WorkerCapability::Recordings),
             self.messages.as_ref().map(|_| WorkerCapability::SmsSpool),
             self.stt.as_ref().map(|_| WorkerCapability::Stt),
-            self.stt
-                .as_ref()
-                .filter(|it| it.has_embeddings())
-                .map(|_| WorkerCapability::Embeddings),
+            self.assistant.embeddings.as_ref().map(|_| WorkerCapability::Embeddings),
+            self.assistant.model.as_ref().map(|_| WorkerCapability::LanguageModel),
             self.stt.as_ref().and(self.history.as_ref()).map(|_| WorkerCapability::Transcription),
         ];
         let capabilities = capabilities.into_iter().flatten().map(i32::from).collect();
@@ -416,9 +423,13 @@ impl TaskExecutor {
                 responder.reply(Box::pin(stt.recognize(request)).await?)
             }
             Request::MatchSentences(task, responder) => {
-                let stt = self.stt.as_ref().ok_or_else(|| unsupported("matching by meaning"))?;
+                let service = self
+                    .assistant
+                    .embeddings
+                    .as_ref()
+                    .ok_or_else(|| unsupported("matching by meaning"))?;
                 let request = task.request.unwrap_or_default();
-                responder.reply(Box::pin(stt.match_sentences(request)).await?)
+                responder.reply(Box::pin(service.match_sentences(request)).await?)
             }
             Request::DecodeAudio(file, responder) => {
                 let decoded = spawn_blocking(move || speech::audio_file::decode(&file)).await;
@@ -429,6 +440,9 @@ impl TaskExecutor {
             }
             Request::Transcription(task, responder) => {
                 responder.reply(Box::pin(self.transcribe(task)).await?)
+            }
+            Request::Assist(task, responder) => {
+                responder.reply(Box::pin(self.assistant.run(&task, self.database())).await?.into())
             }
             Request::Recording(task, responder) => {
                 let archive = self.recordings.as_ref().ok_or_else(|| unsupported("recordings"))?;
@@ -517,7 +531,16 @@ impl TaskExecutor {
             operation.ok_or_else(|| unsupported("this transcription task; upgrade it"))?;
 
         let result = match operation.into() {
+            transcription::Request::ListLiveJobs(list, responder) => responder.reply(list.jobs),
+            transcription::Request::FollowCalls(list, responder) => {
+                let archive = self.recordings.as_ref().ok_or_else(|| unsupported("recordings"))?;
+                responder.reply(
+                    transcriber()?.follow_calls(&task, &list, self.database()?, archive).await?,
+                )
+            }
             transcription::Request::ListDue(_, responder) => {
+                // This poll also runs when the worker has no live job.
+                self.transcriber.iter().for_each(Transcriber::forget_idle_calls);
                 responder.reply(sql(self.database()?.due_transcripts(task.now_ms)).await?)
             }
             transcription::Request::TranscribeRecordings(_, responder) => {

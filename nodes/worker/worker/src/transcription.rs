@@ -2,11 +2,15 @@
 //!
 //! The crate `history-db` holds the queue of jobs, and `recording::conversation` selects the speech
 //! that the engine may hear. `job` runs one job, `segments` turns the engine's text into redacted
-//! segments with speakers and times, and `categories` tags the call.
+//! segments with speakers and times, and `categories` tags the call. `live_job` does the same for calls
+//! in progress.
 
 mod categories;
 mod draft;
 mod job;
+mod live_call;
+mod live_draft;
+mod live_job;
 mod segments;
 mod speech_audio;
 
@@ -18,13 +22,14 @@ use std::{
 use api_types::TenantName;
 use history_db::{Database, transcripts::TranscriptSource};
 use proto::v1::{
-    TaskFailure, TranscriptSegment, TranscriptionResult, TranscriptionTask, VoicemailAudio,
-    task_failure::Reason,
+    LiveRecordingList, TaskFailure, TranscriptSegment, TranscriptionResult, TranscriptionTask,
+    VoicemailAudio, task_failure::Reason,
 };
 
 use self::{
     draft::Draft,
     job::{JobError, JobRunner},
+    live_job::{LiveJobs, Step},
     speech_audio::SpeechAudio,
 };
 use crate::{
@@ -36,16 +41,43 @@ use crate::{
 /// A task starts no further request to the engine after this time. The job then goes to the end of
 /// the queue, so that neither a long call nor one tenant keeps the others waiting.
 const TIME_SLICE: Duration = Duration::from_secs(20);
+/// How often live transcripts get the current timelines and the new audio.
+const LIVE_STEP: Duration = Duration::from_millis(250);
 
 /// Transcribes recordings and voicemail with a worker's STT engine.
 pub(crate) struct Transcriber {
     engine: SttEngine,
     time_slice: Duration,
+    live_jobs: LiveJobs,
 }
 
 impl Transcriber {
-    pub(crate) const fn new(engine: SttEngine) -> Self {
-        Self { engine, time_slice: TIME_SLICE }
+    pub(crate) fn new(engine: SttEngine) -> Self {
+        Self { engine, time_slice: TIME_SLICE, live_jobs: LiveJobs::default() }
+    }
+
+    /// Advances the live transcripts of one gateway's calls.
+    pub(crate) async fn follow_calls(
+        &self,
+        task: &TranscriptionTask,
+        list: &LiveRecordingList,
+        database: &Database,
+        archive: &RecordingArchive,
+    ) -> Result<TranscriptionResult, TaskFailure> {
+        let step = Step {
+            task,
+            list,
+            engine: &self.engine,
+            database,
+            archive,
+            duration: LIVE_STEP.min(self.time_slice),
+        };
+        self.live_jobs.run(step).await.map_err(database_failure)
+    }
+
+    /// Frees the memory of the calls that this worker no longer follows.
+    pub(crate) fn forget_idle_calls(&self) {
+        self.live_jobs.forget_idle();
     }
 
     /// Makes every task end after one request to the engine.

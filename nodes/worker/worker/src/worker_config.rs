@@ -7,8 +7,8 @@ use mtls::ClusterTls;
 use telemetry::LogFormat;
 
 use crate::{
-    email::SmtpConfig, http_transport::OutboundHttpConfig, recordings::RecordingConfig,
-    stt::SttConfig, tts_engine::TtsConfig,
+    assist::LanguageModelConfig, email::SmtpConfig, http_transport::OutboundHttpConfig,
+    recordings::RecordingConfig, stt::SttConfig, tts_engine::TtsConfig,
 };
 
 /// Settings of a worker process.
@@ -68,6 +68,9 @@ pub struct TaskExecutorConfig {
     /// Speech-to-text (STT) settings.
     #[command(flatten)]
     pub stt: SttConfig,
+    /// The language model for summaries.
+    #[command(flatten)]
+    pub language_model: LanguageModelConfig,
     /// SMTP settings.
     #[command(flatten)]
     pub mail: SmtpConfig,

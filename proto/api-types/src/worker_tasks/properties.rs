@@ -99,6 +99,12 @@ pub enum Budget {
     Playback,
     /// Transcription tasks, which are slow and would otherwise delay e-mails.
     Transcription,
+    /// Reads of live transcripts and summaries, of which every call in progress has some.
+    AssistReads,
+    /// Searches for saved replies and dispositions, which wait for the embeddings service.
+    Suggestions,
+    /// Requests to the language model, which can take a minute.
+    Summaries,
 }
 
 /// The size of a [`Budget`].
@@ -116,7 +122,7 @@ pub struct BudgetLimits {
 
 impl Budget {
     /// All budgets, in the order of their discriminants.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 23] = [
         Self::Lookup,
         Self::Routing,
         Self::Sso,
@@ -137,6 +143,9 @@ impl Budget {
         Self::RecordingJobs,
         Self::Playback,
         Self::Transcription,
+        Self::AssistReads,
+        Self::Suggestions,
+        Self::Summaries,
     ];
 
     /// Returns the budget's size. The queues of tasks that a call waits for are short, because an
@@ -167,6 +176,9 @@ impl Budget {
             // Each read holds up to 1 MiB of the node's memory.
             Self::Playback => ("playback_reads", 32, 8, 256),
             Self::Transcription => ("transcription_tasks", 64, 8, 1_024),
+            Self::AssistReads => ("assist_reads", 8, 4, 4_096),
+            Self::Suggestions => ("suggestions", 8, 4, 256),
+            Self::Summaries => ("summaries", 32, 8, 256),
         };
         BudgetLimits { name, tenant_max, reserve, waiting_max }
     }

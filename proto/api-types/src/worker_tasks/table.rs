@@ -86,6 +86,8 @@ declare_tasks! {
         => TaskProperties::new("doctor", WorkerCapability::Doctor).at_most_once();
 
     // These tasks contain one of the operations that the modules below declare.
+    Assist(Box<AssistTask> as task) -> (output.AssistResult: Box<AssistResult>)
+        => assist::properties(task.operation.as_ref());
     Campaign(Box<CampaignTask> as task) -> (output.CampaignResult: Box<CampaignResult>)
         => campaigns::properties(task.operation.as_ref());
     Conversations(Box<ConversationTask> as task) -> (output.ConversationResult: Box<ConversationResult>)
@@ -110,6 +112,33 @@ declare_tasks! {
         => transcripts::properties(task.query.as_ref());
     Webhook(WebhookTask as task) -> (output.WebhookResult: WebhookResult)
         => webhooks::properties(task.operation.as_ref());
+}
+
+/// The operations of agent assist.
+pub mod assist {
+    use super::{assist_task::Operation, *};
+
+    const QUERY: TaskProperties = sql("assist_query", Budget::AssistReads);
+    const MEANING: TaskProperties =
+        TaskProperties::new("assist_matching", WorkerCapability::Embeddings)
+            .budget(Budget::Suggestions)
+            .timeout_s(10);
+
+    declare_tasks! {
+        Assist(AssistTask.operation) -> AssistResult => QUERY;
+
+        ReadLive(u64) -> (live: Option<StoredLiveTranscript>) => QUERY;
+        ReadRevisions(LiveRevisionQuery) -> (revisions: Vec<LiveRevision>) => QUERY.timeout_s(2);
+        FindReplies(ReplySearch) -> (names: Vec<String>) => MEANING;
+        FindDisposition(DispositionSearch) -> (names: Vec<String>) => MEANING;
+        // A worker gives its language model 80 seconds.
+        Summarise(SummaryPrompt) -> (summary: Option<ContactSummary>)
+            => TaskProperties::new("summary", WorkerCapability::LanguageModel).outside().budget(Budget::Summaries).timeout_s(85);
+        ReadSummary(SummaryKey) -> (summary: Option<ContactSummary>) => QUERY;
+        StoreSummary(NewSummary) -> (summary: Option<ContactSummary>) => QUERY;
+        ReviewSummary(SummaryReview) -> (summary: Option<ContactSummary>) => QUERY;
+        ListSummaries(AssistSource) -> (summaries: Vec<ContactSummary>) => QUERY;
+    }
 }
 
 /// The operations on campaigns and the do-not-call list.
@@ -398,6 +427,8 @@ pub mod transcription {
         TaskProperties::new("transcription", WorkerCapability::Transcription)
             .budget(Budget::Transcription)
             .timeout_s(600);
+    const LIVE: TaskProperties =
+        TaskProperties { label: "live_transcription", ..JOBS }.timeout_s(60);
 
     declare_tasks! {
         Transcription(TranscriptionTask.operation) -> TranscriptionResult => JOBS;
@@ -407,6 +438,8 @@ pub mod transcription {
         TranscribeRecordings(bool) -> TranscriptionResult => JOBS;
         TranscribeVoicemail(VoicemailAudio) -> TranscriptionResult => JOBS;
         VoicemailText(VoicemailAudio) -> (text: String) => JOBS.capability(WorkerCapability::Stt);
+        ListLiveJobs(LiveTranscriptJobs) -> (live_jobs: Vec<LiveTranscriptJob>) => LIVE;
+        FollowCalls(LiveRecordingList) -> TranscriptionResult => LIVE;
     }
 }
 

@@ -28,6 +28,7 @@ fn name_in<'a>(kind: &'a Kind, routing_context: Option<&'a HttpContext>) -> Opti
         Kind::PasswordEmail(task) => &task.tenant,
         Kind::AlertEmail(task) => &task.tenant,
         Kind::Mailbox(task) => &task.operation.as_ref()?.tenant,
+        Kind::Assist(task) => &task.tenant,
         Kind::Campaign(task) => &task.tenant,
         Kind::QueryHistory(task) => &task.tenant,
         Kind::QueryTranscripts(task) => &task.tenant,
@@ -47,7 +48,10 @@ fn name_in<'a>(kind: &'a Kind, routing_context: Option<&'a HttpContext>) -> Opti
             _ => &task.tenant,
         },
         Kind::Transcription(task) => match task.operation {
-            Some(transcription_task::Operation::ListDue(_)) => return None,
+            Some(
+                transcription_task::Operation::ListDue(_)
+                | transcription_task::Operation::ListLiveJobs(_),
+            ) => return None,
             _ => &task.tenant,
         },
 

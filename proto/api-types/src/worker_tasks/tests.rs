@@ -12,8 +12,9 @@ use crate::v1::{
 type Rows = &'static [(&'static str, &'static str)];
 
 /// Each oneof of tasks, as its file, its message and its rows.
-const ONEOFS: [(&str, &str, Rows); 13] = [
+const ONEOFS: [(&str, &str, Rows); 14] = [
     ("worker", "Task", table::ROWS),
+    ("assist_tasks", "AssistTask", assist::ROWS),
     ("campaign_tasks", "CampaignTask", campaigns::ROWS),
     ("conversation_tasks", "ConversationTask", conversations::ROWS),
     ("journal", "DatabaseTask", database::ROWS),

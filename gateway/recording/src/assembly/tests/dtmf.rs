@@ -113,7 +113,7 @@ fn muted_length(samples: &[i16]) -> i64 {
     let (mut start, mut muted) = (0, 0);
     while audio.length() > 0 {
         let frame = start..start + ms_to_samples(60);
-        finder.search(start, &audio);
+        finder.search(start..start + dtmf_removal::SEARCH_AHEAD, &audio);
         muted += finder.tones(frame.clone()).map(|range| range.end - range.start).sum::<i64>();
         audio.take_frame();
         start = frame.end;

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use core_types::v1::{
     ActiveAlert, AlertEvent, AlertMeasurement, AlertMetric, AlertRecord, AlertSeverity,
-    AlertSnapshot, EmergencyCall, TrackedAlert,
+    AlertSnapshot, CategoryMatch, EmergencyCall, TrackedAlert,
 };
 
 use super::alert_outbox::AlertOutboxes;
-use crate::Timestamp;
-use crate::tenant_limits::{AGENT_ALERTS_MAX, EMERGENCY_ALERT_MS};
+use crate::tenant_limits::{AGENT_ALERTS_MAX, ALERT_CATEGORIES_MAX, EMERGENCY_ALERT_MS};
+use crate::{CallId, Timestamp};
 
 #[derive(Clone, Debug)]
 struct Alert {
@@ -63,6 +63,7 @@ impl AlertStore {
             threshold: measurement.threshold,
             raised_at_ms: raised_at,
             emergency_call: measurement.emergency_call.clone(),
+            category_match: measurement.category_match.clone(),
             ..ActiveAlert::default()
         }
     }
@@ -152,6 +153,49 @@ impl AlertStore {
         self.insert(alert);
         self.revision += 1;
         Some(record)
+    }
+
+    /// Returns what an agent's active alert says about the categories of a call.
+    pub(crate) fn category_match(&self, agent: &str, call: CallId) -> Option<&CategoryMatch> {
+        let alert =
+            self.get(AlertMetric::Category, agent).filter(|it| it.normal_since.is_none())?;
+        alert.measurement.category_match.as_deref().filter(|found| found.call == call)
+    }
+
+    /// Raises the alert about a call's categories, in place of the agent's previous one. Returns no
+    /// event if the alert already names them, and otherwise also the end of another call's alert.
+    pub(super) fn raise_category(
+        &mut self,
+        agent: String,
+        mut found: CategoryMatch,
+        now: Timestamp,
+    ) -> Vec<AlertRecord> {
+        let previous = self.get(AlertMetric::Category, &agent);
+        let known = previous.and_then(|it| it.measurement.category_match.as_deref());
+        let known = known.filter(|known| known.call == found.call).map(|known| &known.categories);
+        let is_new = found.categories.iter().any(|name| known.is_none_or(|it| !it.contains(name)));
+        found.categories.extend(known.into_iter().flatten().cloned());
+        found.categories.sort_unstable();
+        found.categories.dedup();
+        found.categories.truncate(ALERT_CATEGORIES_MAX);
+
+        let ended = previous.filter(|_| known.is_none()).map(|it| it.record(AlertEvent::Resolved));
+        let raised_at = previous.filter(|_| known.is_some()).map_or(now, |it| it.raised_at);
+        let is_new = is_new && known != Some(&found.categories);
+        let measurement = AlertMeasurement {
+            metric: AlertMetric::Category.into(),
+            subject: agent,
+            severity: AlertSeverity::Warning.into(),
+            category_match: Some(Box::new(found)),
+            ..AlertMeasurement::default()
+        };
+        let alert =
+            Alert { measurement, announced: AlertSeverity::Warning, raised_at, normal_since: None };
+        let raised = is_new.then(|| alert.record(AlertEvent::Raised));
+
+        self.insert(alert);
+        self.revision += 1;
+        ended.into_iter().chain(raised).collect()
     }
 
     /// Returns the agents who can still be called back after an emergency call, the latest first.
@@ -247,6 +291,7 @@ impl Alert {
             threshold,
             raised_at_ms: self.raised_at,
             emergency_call: self.measurement.emergency_call.clone(),
+            category_match: self.measurement.category_match.clone(),
         }
     }
 }

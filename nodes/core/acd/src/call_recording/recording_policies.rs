@@ -172,7 +172,7 @@ impl Call {
     }
 
     /// Returns the agents who can be heard in the call, which excludes those who are only ringing.
-    pub(super) fn connected_agents(&self) -> impl Iterator<Item = AgentKey> {
+    pub(crate) fn connected_agents(&self) -> impl Iterator<Item = AgentKey> {
         let answered = self.answered_parties().filter_map(|(party, _)| party.agent());
         answered.chain(self.calling_agent).chain(self.static_contact_agent)
     }

@@ -118,6 +118,7 @@ impl Tenant {
 
             // Alerts.
             Kind::UpdateAlerts(update) => alerts::update_alerts(cx, update),
+            Kind::ReportCategoryMatch(found) => alerts::report_category_match(cx, found),
             Kind::ReportAlertEmail(report) => alerts::report_alert_email(cx, &report),
 
             // IVR flows.

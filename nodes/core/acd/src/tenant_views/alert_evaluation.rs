@@ -96,6 +96,12 @@ impl TenantView<'_> {
         if metric == AlertMetric::EmergencyCall {
             let breach = Breach { severity: AlertSeverity::Critical, value: 0, level: 0 };
             (self.now.saturating_sub(raised_at) < EMERGENCY_ALERT_MS).then_some(breach)
+        } else if let Some(found) = &stored.category_match {
+            let call = &self.cx.calls[self.cx.calls.live_call_key(found.call).ok()?];
+            let breach = Breach { severity: AlertSeverity::Warning, value: 0, level: 0 };
+            call.connected_agents()
+                .any(|agent| **router[agent].name() == *subject)
+                .then_some(breach)
         } else if metric.is_of_agent() {
             let (current, breach) = self.agent_breach(&router[router.agents().find(subject)?])?;
             (current == metric).then_some(breach)
@@ -206,5 +212,6 @@ fn measurement(metric: AlertMetric, subject: &str, breach: Option<Breach>) -> Al
         value,
         threshold: level,
         emergency_call: None,
+        category_match: None,
     }
 }

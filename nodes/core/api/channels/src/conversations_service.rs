@@ -64,13 +64,13 @@ pub(crate) struct ConversationsService {
 pub(crate) struct ConversationHubService(pub(crate) ConversationHubs);
 
 /// Who makes a request, and in which tenant.
-struct Client {
-    tenant: ConversationTenant,
-    access: TenantAccessLevel,
+pub(crate) struct Client {
+    pub(crate) tenant: ConversationTenant,
+    pub(crate) access: TenantAccessLevel,
     /// The name of the user, the API token or the certificate. It is empty in a cluster without TLS.
     name: String,
     /// The logged-in user. It is `None` for an API token and for a certificate.
-    user: Option<Arc<AuthenticatedUser>>,
+    pub(crate) user: Option<Arc<AuthenticatedUser>>,
 }
 
 #[async_macros::grpc_service]
@@ -277,7 +277,7 @@ impl conversations_server::Conversations for ConversationsService {
         &self,
         request: Request<ListSavedRepliesRequest>,
     ) -> Result<Response<ListSavedRepliesResponse>, Status> {
-        let replies = lists::saved_replies(&self.client(&request).await?);
+        let replies = self.client(&request).await?.saved_replies();
         Ok(Response::new(ListSavedRepliesResponse { replies }))
     }
 }
@@ -303,7 +303,7 @@ impl ConversationsService {
         }
     }
 
-    async fn client<T>(&self, request: &Request<T>) -> Result<Client, Status> {
+    pub(crate) async fn client<T>(&self, request: &Request<T>) -> Result<Client, Status> {
         let user = request.extensions().get::<Arc<AuthenticatedUser>>();
         let name = user.map_or_else(|| rbac::requester_name(request, ""), |it| it.name.clone());
         let tenant = TenantScope::tenant_of(request)?;
@@ -315,8 +315,44 @@ impl ConversationsService {
         })
     }
 
+    /// Returns an open conversation with its last messages, if the client may read all of them.
+    pub(crate) async fn read_open<T>(
+        &self,
+        request: &Request<T>,
+        method: &'static str,
+        client: &Client,
+        range: MessageRange,
+    ) -> Result<(LiveConversation, Conversation), Status> {
+        let id = range.conversation;
+        let live = self.live(client, id).await?.ok_or_else(|| conversation_not_open(id))?;
+        if self.audited_access(request, method, client, id, Some(&live)).await? < live.last_message
+        {
+            return Err(client.refusal("that conversation"));
+        }
+        let range = MessageRange { after: live.last_message.saturating_sub(range.limit), ..range };
+        let stored = self.hubs.read(&client.tenant, None, vec![range]).await?.pop();
+        Ok((live, stored.ok_or_else(|| conversation_not_found(id))?))
+    }
+
+    /// Returns the number up to which the client may read a conversation, and audits the access.
+    pub(crate) async fn audited_access<T>(
+        &self,
+        request: &Request<T>,
+        method: &'static str,
+        client: &Client,
+        id: u64,
+        live: Option<&LiveConversation>,
+    ) -> Result<u32, Status> {
+        let last = Box::pin(self.require_readable(client, id, live)).await?;
+        self.audit_read(request, method, client, id, live).await.map(|()| last)
+    }
+
     /// Returns the routing state of a conversation, or `None` if it is not open.
-    async fn live(&self, client: &Client, id: u64) -> Result<Option<LiveConversation>, Status> {
+    pub(crate) async fn live(
+        &self,
+        client: &Client,
+        id: u64,
+    ) -> Result<Option<LiveConversation>, Status> {
         let query = LiveConversationQuery { ids: vec![id], limit: 1, ..Default::default() };
         Ok(self.query_shard(client, query).await?.conversations.pop())
     }

@@ -1,5 +1,6 @@
-//! The gRPC services for web chat, SMS, e-mail and outbound campaigns.
+//! The gRPC services for web chat, SMS, e-mail, outbound campaigns and agent assist.
 
+mod assist_service;
 mod campaigns_service;
 mod chat_service;
 mod conversations_service;
@@ -8,13 +9,14 @@ mod sms_service;
 use node::{NodeConfig, NodeContext, grpc_metadata::MESSAGE_BYTES_MAX};
 use node_tasks::{conversation_hub::ConversationHubs, sms_delivery::SmsTasks};
 use proto::v1::{
-    campaigns_server::CampaignsServer, chat_server::ChatServer,
+    assist_server::AssistServer, campaigns_server::CampaignsServer, chat_server::ChatServer,
     conversation_hub_server::ConversationHubServer, conversations_server::ConversationsServer,
     sms_server::SmsServer,
 };
 use tonic::service::RoutesBuilder;
 
 use crate::{
+    assist_service::AssistService,
     campaigns_service::CampaignsService,
     chat_service::ChatService,
     conversations_service::{ConversationHubService, ConversationsService},
@@ -40,6 +42,7 @@ pub fn add_services(
     let conversations = ConversationsService::new(hubs.clone(), shards, dispatcher.clone());
     let conversations = ConversationsServer::new(conversations);
     routes.add_service(conversations.max_decoding_message_size(MESSAGE_BYTES_MAX));
+    routes.add_service(AssistServer::new(AssistService::new(hubs.clone(), shards, dispatcher)));
     let hubs = ConversationHubServer::new(ConversationHubService(hubs.clone()));
     routes.add_service(hubs.max_decoding_message_size(MESSAGE_BYTES_MAX));
 }

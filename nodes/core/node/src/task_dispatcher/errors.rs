@@ -134,6 +134,7 @@ const fn missing_configuration(capability: WorkerCapability) -> &'static str {
         WorkerCapability::Embeddings => {
             "matching by meaning needs a worker with --stt-embeddings-url"
         }
+        WorkerCapability::LanguageModel => "summaries need a worker with --llm-url",
         WorkerCapability::Transcription => {
             "transcription needs a worker with --database, and with --stt-url or --stt-command"
         }

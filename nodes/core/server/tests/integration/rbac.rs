@@ -411,6 +411,12 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         &["Transcripts/SearchTranscripts", "Transcripts/GetRecordingTranscript"],
     ),
     ("Read the transcripts of voicemail", &["Transcripts/GetVoicemailTranscript"]),
+    ("Read [live transcripts]", &["Assist/GetLiveTranscript", "Assist/ListSummaries"]),
+    (
+        "Get suggested replies",
+        &["Assist/ListSuggestedReplies", "Assist/SuggestSummary", "Assist/ReviewSummary"],
+    ),
+    ("Report accepted suggestions", &["AssistReports/GetSuggestionReport"]),
     ("Report calls by category", &["Transcripts/GetCategoryReport"]),
     ("Report unmatched IVR speech", &["Transcripts/GetUnmatchedSpeechReport"]),
     (

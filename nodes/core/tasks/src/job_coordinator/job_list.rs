@@ -14,7 +14,10 @@ use node::{
 use prost::Message;
 use proto::v1::{JobSchedule, RecordingKey, ScheduledJob, ScheduledJobKind as Kind, document};
 
-use crate::{quality_documents::tenants_with_rules, sms_delivery::SmsTenant};
+use crate::{
+    quality_documents::tenants_with_rules, sms_delivery::SmsTenant,
+    transcription::tenants_with_live_transcripts,
+};
 
 /// Returns all jobs. The tenants in `sampled` get a sampling job even if they have no rules.
 pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>) -> JobSchedule {
@@ -32,6 +35,9 @@ pub(super) fn schedule(directory: &Directory, mut sampled: BTreeSet<TenantName>)
     add(Kind::WebhookCleanup, None, 0);
     if directory.has_webhooks() {
         add(Kind::WebhookDelivery, None, 0);
+    }
+    if !tenants_with_live_transcripts(directory).is_empty() {
+        add(Kind::LiveTranscription, None, 0);
     }
     if directory.has_recording_keys() {
         add(Kind::RecordingProcessing, None, 0);

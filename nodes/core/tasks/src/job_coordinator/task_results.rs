@@ -31,6 +31,9 @@ impl JobCoordinator {
             Some(Output::DatabaseResult(result)) if !result.has_more => {
                 self.record_emptied(job, TenantStore::Database).await?
             }
+            Some(Output::TranscriptionResult(result)) if job.kind() == Kind::LiveTranscription => {
+                self.record_live_transcripts(job, result).await
+            }
             Some(Output::TranscriptionResult(result)) => self.record_transcripts(job, &result),
             Some(Output::WebhookResult(result)) => self.record_webhooks(job, result.kind).await,
             Some(Output::MailboxResult(result)) => self.record_mailbox(job, &result),
@@ -64,7 +67,9 @@ impl JobCoordinator {
             Kind::RecordingRetention => recordings.count_failures("expire", count),
             Kind::RecordingKeyRotation => recordings.count_failures("rewrap", count),
             Kind::RecordingManifests => recordings.count_failures("manifests", count),
-            Kind::Transcription => _ = self.metrics.transcripts.failures.inc_by(count),
+            Kind::Transcription | Kind::LiveTranscription => {
+                _ = self.metrics.transcripts.failures.inc_by(count)
+            }
             Kind::SmsOutbox => self.sms.record_failure(TenantName::new(&job.tenant)),
             _ => {}
         }
@@ -183,6 +188,15 @@ impl JobCoordinator {
         }
         if result.failed > 0 {
             self.record_failure(job, result.failed, &result.error);
+        }
+    }
+
+    async fn record_live_transcripts(&self, job: &ScheduledJob, result: TranscriptionResult) {
+        if result.failed > 0 {
+            self.record_failure(job, result.failed, &result.error);
+        }
+        if let Some(tenant) = job_list::tenant_of(job).filter(|_| !result.matches.is_empty()) {
+            self.transcriptions.raise_alerts(tenant, result.matches).await;
         }
     }
 

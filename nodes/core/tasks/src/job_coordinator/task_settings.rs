@@ -13,8 +13,8 @@ use node::{
 use proto::v1::{
     ConversationTask, DatabaseTask, ExpireHistoryTask, MessageCleanup, RecordingExpiry,
     RecordingFormat, RecordingTask, ScheduledJob, ScheduledJobKind, Task, TenantRow,
-    WebhookCleanup, WebhookTask, conversation_task, database_task, directory_entry, document,
-    recording_task, task::Kind, webhook_task,
+    TranscriptionTask, WebhookCleanup, WebhookTask, conversation_task, database_task,
+    directory_entry, document, recording_task, task::Kind, webhook_task,
 };
 
 use super::{JobCoordinator, job_list};
@@ -49,6 +49,7 @@ impl JobCoordinator {
             }
             Some(Kind::Transcription(task)) => {
                 let tenant = job_list::tenant_of(job);
+                let task = TranscriptionTask { gateway: job.name.clone(), ..task };
                 self.transcriptions.add_settings(tenant, task).await.map(Kind::Transcription)
             }
             Some(Kind::Webhook(task)) => self.webhook_task(job, task).await?.map(Kind::Webhook),

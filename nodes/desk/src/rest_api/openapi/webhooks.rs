@@ -219,6 +219,7 @@ const ALERT: Payload = Payload {
         ("threshold", "AlertRecord.threshold"),
         ("raised_at", "AlertRecord.raised_at_ms"),
         ("call_id?", "EmergencyCall.call"),
+        ("categories?", "CategoryMatch.categories"),
         ("emergency_number?", "EmergencyCall.number"),
         ("location?", "EmergencyCall.location"),
         ("callback_number?", "EmergencyCall.callback_number"),
@@ -295,7 +296,7 @@ const fn definition(event_type: WebhookEventType) -> (&'static str, Payload) {
             ("A campaign's attempt to reach a contact ended.", CAMPAIGN_ATTEMPT)
         }
         Type::AlertRaised => (
-            "A value of a queue or an agent reached its threshold, or an agent dialled an emergency number.",
+            "A value of a queue or an agent reached its threshold, an agent dialled an emergency number, or a live transcript matched a category.",
             ALERT,
         ),
         Type::AlertEscalated => ("A warning became critical.", ALERT),

@@ -22,7 +22,7 @@ pub(crate) enum AlertCommand {
     /// - `queue`, `agent`, `title`: The queue or the agent, and its display name.
     ///
     /// - `metric`: `waiting-calls`, `longest-wait`, `service-level`, `ready-agents`, `talk-time`,
-    ///   `wrap-up-time`, `not-ready-time` or `emergency-call`.
+    ///   `wrap-up-time`, `not-ready-time`, `emergency-call` or `category`.
     ///
     /// - `severity`: `warning` or `critical`.
     ///
@@ -33,6 +33,8 @@ pub(crate) enum AlertCommand {
     ///
     /// - `emergency_call`: For such a call, its ID, the dialled `number`, the agent's `location`, the
     ///   `callback_number` and `dialled_at_ms`.
+    ///
+    /// - `category_match`: The `call` whose live transcript matches, and the `categories`.
     List,
 }
 
@@ -44,6 +46,7 @@ impl_to_json! { ActiveAlert as it =>
     tenant: Tenant, queue: Nullable, agent: Nullable, title: Nullable, metric = it.metric().word(),
     severity = it.severity().word(), value, threshold, raised_at_ms,
     emergency_call: OmitEmpty = it.emergency_call.as_deref(),
+    category_match: OmitEmpty = it.category_match.as_deref(),
 }
 
 pub(crate) async fn run(
@@ -61,9 +64,10 @@ impl TableRow for ActiveAlert {
         TableColumn::text("AGENT", |it| it.agent.clone()),
         TableColumn::text("METRIC", |it| it.metric().word().to_owned()),
         TableColumn::text("SEVERITY", |it| it.severity().word().to_owned()),
-        TableColumn::text("VALUE", |it| match &it.emergency_call {
-            Some(call) => format!("{} {}", call.number, call.location).trim_end().to_owned(),
-            None => with_unit(it, it.value),
+        TableColumn::text("VALUE", |it| match (&it.emergency_call, &it.category_match) {
+            (Some(call), _) => format!("{} {}", call.number, call.location).trim_end().to_owned(),
+            (_, Some(found)) => found.categories.join(", "),
+            (None, None) => with_unit(it, it.value),
         }),
         TableColumn::text("THRESHOLD", |it| with_unit(it, it.threshold)),
         TableColumn::timestamp("RAISED", |it| Some(it.raised_at_ms)),
@@ -79,7 +83,7 @@ fn with_unit(alert: &ActiveAlert, value: u32) -> String {
     match alert.metric() {
         AlertMetric::WaitingCalls | AlertMetric::ReadyAgents => value.to_string(),
         AlertMetric::ServiceLevel => format!("{value}%"),
-        AlertMetric::EmergencyCall => String::new(),
+        AlertMetric::EmergencyCall | AlertMetric::Category => String::new(),
         _ => format!("{value}s"),
     }
 }

@@ -1,5 +1,6 @@
 //! Implements `cordctl transcript`, which searches and shows transcripts, and reports on speech.
 
+mod live_transcript;
 mod speech_reports;
 pub(super) mod transcript_views;
 
@@ -60,6 +61,23 @@ pub(crate) enum TranscriptCommand {
         #[arg(long, value_name = "ID", conflicts_with = "recording")]
         voicemail: Option<u64>,
     },
+    /// Show what has been said so far in a call that has a live transcript.
+    ///
+    /// The access is written to the audit log. CSV output is the segments. JSON output is one object
+    /// with these fields:
+    ///
+    /// - `state`, `problem`: `off`, `live`, `delayed`, `finishing` or `complete`, and why it is delayed.
+    ///
+    /// - `recording_id`, `started_at_ms`: The call's recording.
+    ///
+    /// - `segments`, `categories`: As in `cordctl transcript get`.
+    ///
+    /// - `has_gaps`: True if some speech is missing.
+    Live {
+        /// Call ID, as `cordctl call list` shows it.
+        #[arg(value_name = "CALL_ID", value_parser = hex_id)]
+        call: u64,
+    },
     Categories(Box<speech_reports::CategoryReportArgs>),
     Unmatched(Box<speech_reports::UnmatchedReportArgs>),
 }
@@ -104,6 +122,7 @@ cordctl transcript unmatched --flow main-menu --date yesterday
 cordctl transcript search refund invoice --agent anna
 cordctl transcript search 'cancel OR refund -appointment'
 cordctl transcript get --voicemail 12
+cordctl transcript live 5f0c1d2e3a4b6978
 ";
 
 pub(crate) async fn run(
@@ -114,6 +133,9 @@ pub(crate) async fn run(
     cluster.extend_timeout(DATABASE_TIMEOUT);
     let transcript = match command {
         TranscriptCommand::Search(filter) => return search(*filter, cluster, output).await,
+        TranscriptCommand::Live { call } => {
+            return live_transcript::show(call, cluster, output).await;
+        }
         TranscriptCommand::Categories(args) => {
             return speech_reports::categories(*args, cluster, output).await;
         }

@@ -450,7 +450,7 @@ impl DevProcess {
 /// Selects the `--node-flag` arguments that the worker process also needs, such as the SMTP and
 /// text-to-speech settings.
 pub fn worker_flags(node_flags: &[String]) -> Vec<String> {
-    const PREFIXES: [&str; 11] = [
+    const PREFIXES: [&str; 12] = [
         "--database",
         "--recording-",
         "--log-format",
@@ -458,6 +458,7 @@ pub fn worker_flags(node_flags: &[String]) -> Vec<String> {
         "--smtp-",
         "--tts-",
         "--stt-",
+        "--llm-",
         "--voicemail-store",
         "--mail-",
         "--speech-",
@@ -488,11 +489,11 @@ fn otlp_arguments(args: &DevArgs) -> Vec<String> {
 
 /// Returns true for an environment variable that children must not inherit, because their command
 /// lines set the same options, or because it could connect them to a production system. The log
-/// filter and the TTS and STT engines are inherited.
+/// filter, the speech engines and the language model are inherited.
 pub fn is_not_inherited(name: &OsStr) -> bool {
     name.to_str().and_then(|name| name.strip_prefix("CORDBOARD_")).is_some_and(|setting| {
         setting != "LOG"
-            && !["TTS_", "SPEECH_", "STT_"].iter().any(|prefix| setting.starts_with(prefix))
+            && !["TTS_", "SPEECH_", "STT_", "LLM_"].iter().any(|prefix| setting.starts_with(prefix))
     })
 }
 

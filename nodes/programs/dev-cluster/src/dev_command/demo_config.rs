@@ -55,6 +55,14 @@ pub(super) fn allow_example_crm(files: &mut [SourceFile], desk: SocketAddr) {
     }
 }
 
+/// Gives the calls of a new demo cluster live transcripts. It needs an STT engine.
+pub(super) fn enable_live_transcripts(files: &mut [SourceFile]) {
+    let centre = "kind: Centre\nname: main\n";
+    for file in files {
+        file.text = file.text.replace(centre, &format!("{centre}live_transcripts: true\n"));
+    }
+}
+
 /// Returns the web shop of a new demo cluster, whose chat widget is on the desk's page `/shop`. It
 /// needs the history database and the recording store.
 pub(super) fn shop(desk: SocketAddr) -> SourceFile {

@@ -67,4 +67,5 @@ kind: SavedReply
 name: returns
 title: Returns
 shortcut: return
+questions: [Can I send this back?, How do I return an item?, When will I get my refund?]
 text: You can return any item within 30 days. We refund it within five working days of its arrival.

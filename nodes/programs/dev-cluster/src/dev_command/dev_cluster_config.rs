@@ -95,6 +95,7 @@ pub(crate) async fn apply(
     demo: Option<DemoPorts>,
     desk: Option<SocketAddr>,
     can_record: bool,
+    has_stt: bool,
 ) -> anyhow::Result<DemoContent> {
     let endpoint = endpoints
         .first()
@@ -116,6 +117,9 @@ pub(crate) async fn apply(
     let files = match demo {
         _ if current.version <= BOOTSTRAP_VERSION => {
             let mut files = demo_config::for_new_cluster(demo, can_record);
+            if can_record && has_stt {
+                demo_config::enable_live_transcripts(&mut files);
+            }
             if let Some(desk) = desk {
                 demo_config::allow_example_crm(&mut files, desk);
                 files.extend(can_record.then(|| demo_config::shop(desk)));

@@ -129,7 +129,16 @@ async fn serve(
             attach().await?;
         }
         let can_record = dev_recording::is_enabled(dir, args);
-        let content = dev_cluster_config::apply(tls, &nodes, file, demo, desk, can_record).await?;
+        let content = dev_cluster_config::apply(
+            tls,
+            &nodes,
+            file,
+            demo,
+            desk,
+            can_record,
+            args.stt_url.is_some(),
+        )
+        .await?;
         if !args.demo {
             dev_cluster_config::log_out_demo_agents(tls, &nodes).await;
         }

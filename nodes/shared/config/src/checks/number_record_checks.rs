@@ -17,6 +17,7 @@ const DAY_MINUTES: u32 = 1_440;
 pub(crate) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
     let mut errors = Vec::new();
     for sourced in change.incoming {
+        errors.extend(example_errors(change, sourced));
         let Some(Kind::Centre(centre)) = &sourced.document.kind else { continue };
         for (index, disposition) in centre.opt_out_dispositions.iter().enumerate() {
             if !is_offered(&change.after, &sourced.document.tenant, "", disposition) {
@@ -29,6 +30,24 @@ pub(crate) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError
         errors.extend(retention_errors(sourced, centre));
     }
     errors
+}
+
+/// Reports a queue's examples for a disposition that its agents cannot choose.
+fn example_errors(
+    change: &PendingConfigChange<'_>,
+    sourced: &ParsedDocument,
+) -> Vec<DocumentError> {
+    let Some(Kind::Queue(queue)) = &sourced.document.kind else { return Vec::new() };
+    let entries = queue.disposition_examples.iter().enumerate();
+    let unknown = entries.filter(|(_, entry)| {
+        !is_offered(&change.after, &sourced.document.tenant, &queue.name, &entry.disposition)
+    });
+    let errors = unknown.map(|(index, entry)| {
+        let field = format!("disposition_examples[{index}].disposition");
+        let message = format!("agents cannot choose {}", QuotedInput(&entry.disposition));
+        field_error(sourced, &field, message, "one of the queue's dispositions".to_owned())
+    });
+    errors.collect()
 }
 
 /// Warns about dispositions that cannot be chosen, and about campaigns without common limits.

@@ -51,6 +51,7 @@ pub(crate) fn parse_queue(
     queue.skills = parse_skill_requirements(fields, diagnostics);
     fields.field_group(1, &mut queue, diagnostics);
     queue.script_fields = super::script_fields::parse_script_fields(fields, diagnostics);
+    queue.disposition_examples = super::disposition_examples::parse(fields, diagnostics);
     queue.sticky =
         fields.take("sticky", diagnostics).and_then(|node| parse_sticky(node, diagnostics));
     queue.callback =

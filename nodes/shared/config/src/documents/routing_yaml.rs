@@ -56,6 +56,10 @@ pub(crate) fn print_queue(queue: &Queue) -> YamlMappingBuilder {
         .list(
             "script_fields",
             queue.script_fields.iter().map(super::script_fields::print_script_field),
+        )
+        .list(
+            "disposition_examples",
+            queue.disposition_examples.iter().map(super::disposition_examples::print),
         );
     if let Some(sticky) = &queue.sticky {
         mapping = mapping.with("sticky", print_optional_feature(sticky.on, sticky));

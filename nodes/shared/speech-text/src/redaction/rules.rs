@@ -287,6 +287,8 @@ impl Decisions<'_> {
             match number.kind {
                 Kind::Date | Kind::Formatted => true,
                 Kind::Amount => !is_agent && number.digits.len() >= SECRET_DIGITS_MIN,
+                // A customer may pause after each digit.
+                Kind::Digits if !is_agent && self.ends_utterance(number) => true,
                 // These may be the first digits of a code that ends like an ordinal: "48 21st".
                 Kind::Digits => self.numbers.get(index + 1).is_some_and(|next| {
                     next.kind == Kind::Formatted && next.tokens.start == number.tokens.end
@@ -294,10 +296,16 @@ impl Decisions<'_> {
                 Kind::Decimal | Kind::Redacted => false,
             }
         });
+        let others: Vec<usize> = others.collect();
         for index in long_enough.flat_map(|run| run.numbers.iter().copied()).chain(others) {
             self.is_private[index] |=
                 self.tokens[self.numbers[index].tokens.start].source.lacks_context;
         }
+    }
+
+    fn ends_utterance(&self, number: &Number) -> bool {
+        let utterance = self.tokens[number.tokens.start].utterance;
+        self.tokens.get(number.tokens.end).is_none_or(|next| next.utterance != utterance)
     }
 
     /// Returns the cues that begin in a range of tokens.

@@ -233,6 +233,7 @@ pub(super) async fn delete_conversations(
     let objects: Vec<u64> = lists.iter().flat_map(|list| list.split(' ')).map(parse_id).collect();
     cleanup::queue_attachments(tx, tenant, &objects, 0).await?;
 
+    crate::assist::delete_for_conversations(tx, tenant, ids).await?;
     if tx.has_conversation_turns() {
         tx.execute(&format!("DELETE FROM conversation_writers WHERE {condition}"), &[]).await?;
     }

@@ -78,6 +78,7 @@ pub(super) async fn apply(
         tx.execute(&sql, &params[..3]).await?;
     }
     if is_whole {
+        crate::assist::delete_for_conversations(tx, tenant, &[id]).await?;
         webhook_outbox::erase_message(tx, tenant, &call_id(id), number).await?;
     }
     Ok(())

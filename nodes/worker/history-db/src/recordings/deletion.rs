@@ -240,6 +240,7 @@ pub(crate) async fn delete(
     deferred_erasures::remove(tx, tenant, ids).await?;
     files::remove(tx, tenant, ids).await?;
     transcripts::delete_for_recordings(tx, tenant, ids).await?;
+    crate::assist::delete_for_recordings(tx, tenant, ids).await?;
     let selected = format!("tenant = $1 AND recording_id IN {}", hex_id_list(ids));
     for table in ["stored_recordings", "recording_participants", "recording_timelines"] {
         tx.execute(&format!("DELETE FROM {table} WHERE {selected}"), &[tenant.into()]).await?;

@@ -175,6 +175,10 @@ async fn store_tenant(
         }
     }
     delete(tx, tenant, &unwanted).await?;
+    // A legal hold keeps the audio of a customer who has refused consent, but no text.
+    let refused =
+        stored.iter().filter(|write| write.record.discard).map(|write| write.record.recording);
+    crate::assist::delete_for_recordings(tx, tenant, &Vec::from_iter(refused)).await?;
     for record in deleted {
         locate_deleted(tx, tenant, record.recording, record.started_at_ms).await?;
     }

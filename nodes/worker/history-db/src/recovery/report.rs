@@ -118,6 +118,9 @@ impl Report {
                 ),
                 format!(" for the forecast of queue {subject}"),
             ),
+            Kind::SummaryReviews => {
+                (("review of a summary", "reviews of summaries"), String::new())
+            }
             Kind::ImportMappingChanges => (
                 ("change to a mapping of imports", "changes to mappings of imports"),
                 String::new(),

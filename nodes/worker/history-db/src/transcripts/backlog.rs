@@ -45,7 +45,8 @@ impl Database {
     #[async_macros::boxed]
     pub async fn due_transcripts(&self, now_ms: u64) -> Result<TranscriptionResult, Error> {
         let has_more = self.expire_transcript_jobs(now_ms).await?
-            | self.expire_deleted_voicemails(now_ms).await?;
+            | self.expire_deleted_voicemails(now_ms).await?
+            | self.expire_live_transcripts(now_ms).await?;
         let mut result = TranscriptionResult { has_more, ..TranscriptionResult::default() };
         let has_due = |source: TranscriptSource| {
             format!(

@@ -99,6 +99,10 @@ async fn publish(
     let mut with_categories = Vec::new();
     for (Publication { job, transcript, .. }, row) in &published {
         insert_text(tx, job, transcript, row.started_at_ms).await?;
+        if row.recording_id.is_some() {
+            crate::assist::live_transcripts::complete(tx, tenant, job.source_id, transcript)
+                .await?;
+        }
         ids.push(job.transcript_id);
         with_categories.extend((!transcript.categories.is_empty()).then(|| row.call_id.clone()));
     }

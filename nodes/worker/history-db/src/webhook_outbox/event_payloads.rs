@@ -99,8 +99,10 @@ impl Event {
             }
             Kind::Alert(alert) => {
                 let emergency = alert.emergency_call.as_deref();
+                let found = alert.category_match.as_deref();
                 let data = json!({
-                    "call_id": emergency.map(|it| &it.call),
+                    "call_id": emergency.map(|it| it.call.clone()).or(found.map(|it| call_id(it.call))),
+                    "categories": found.map(|it| &it.categories),
                     "emergency_number": emergency.map(|it| &it.number),
                     "location": emergency.map(|it| &it.location),
                     "callback_number": emergency.map(|it| &it.callback_number),

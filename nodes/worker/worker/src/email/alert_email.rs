@@ -78,6 +78,10 @@ fn describe(record: &AlertRecord, title: &str, texts: Texts) -> String {
         AlertSeverity::Warning => text("warning"),
         AlertSeverity::Critical => text("critical"),
     };
+    if let Some(found) = &record.category_match {
+        return format!("{label}: {title}, {name} {}", found.categories.join(", "));
+    }
+
     let [value, threshold] = [record.value, record.threshold].map(|value| match metric {
         AlertMetric::WaitingCalls | AlertMetric::ReadyAgents => value.to_string(),
         AlertMetric::ServiceLevel => format!("{value}%"),

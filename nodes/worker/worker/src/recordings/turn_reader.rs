@@ -22,6 +22,17 @@ pub(crate) struct TurnReader {
 }
 
 impl RecordingArchive {
+    /// Returns the context in which a transcription task reads its tenant's audio.
+    pub(super) fn transcription_context(&self, task: &TranscriptionTask) -> TaskContext {
+        let task = RecordingTask {
+            tenant: task.tenant.clone(),
+            tenant_number: task.tenant_number,
+            keys: task.keys.clone(),
+            ..RecordingTask::default()
+        };
+        TaskContext::new(Arc::clone(&self.resources), task)
+    }
+
     /// Prepares to read turns of a recording of the task's tenant.
     pub(crate) fn read_turns(
         &self,
@@ -29,16 +40,10 @@ impl RecordingArchive {
         recording: &CallRecording,
         turns: impl IntoIterator<Item = Turn>,
     ) -> TurnReader {
-        let task = RecordingTask {
-            tenant: task.tenant.clone(),
-            tenant_number: task.tenant_number,
-            keys: task.keys.clone(),
-            ..RecordingTask::default()
-        };
         let sha256 = recording.sha256.clone();
         let format = FileFormat::named(&recording.format);
         TurnReader {
-            context: TaskContext::new(Arc::clone(&self.resources), task),
+            context: self.transcription_context(task),
             next_range: RecordingRange {
                 id: recording.id,
                 length: READ_BYTES,

@@ -75,7 +75,8 @@ pub struct SttConfig {
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_COMMAND", value_name = "COMMAND")]
     pub stt_fallback_command: Option<String>,
     /// URL of an OpenAI-compatible embeddings service. With it, speech menus match what a caller
-    /// says by its meaning, and not only by their phrases.
+    /// says by its meaning, and not only by their phrases. It also finds the saved replies and dispositions
+    /// that agents are suggested.
     #[arg(long, env = "CORDBOARD_STT_EMBEDDINGS_URL", value_name = "URL", hide_env_values = true)]
     pub stt_embeddings_url: Option<String>,
     /// Model name to request from the embeddings service.
@@ -135,10 +136,6 @@ impl SttConfig {
             "a fallback STT engine needs a primary engine; set --stt-url or --stt-command"
         );
         let embeddings = self.embeddings(http)?;
-        ensure!(
-            primary.is_some() || embeddings.is_none(),
-            "--stt-embeddings-url needs an STT engine; set --stt-url or --stt-command"
-        );
         let concurrency = Concurrency {
             live: self.stt_concurrency,
             turns: self.stt_turn_concurrency,
@@ -148,7 +145,11 @@ impl SttConfig {
             .map(|it| SttEngine::new(it, fallback, embeddings, LIVE_TIMEOUT, concurrency, metrics)))
     }
 
-    fn embeddings(&self, http: &HttpTransport) -> anyhow::Result<Option<Arc<IntentEmbeddings>>> {
+    /// Returns the embeddings service. An engine has its own instance.
+    pub(crate) fn embeddings(
+        &self,
+        http: &HttpTransport,
+    ) -> anyhow::Result<Option<Arc<IntentEmbeddings>>> {
         let url = self.stt_embeddings_url.as_deref().filter(|url| !url.trim().is_empty());
         let Some(url) = url else { return Ok(None) };
         let header = self.stt_embeddings_key_header.as_ref();
@@ -188,7 +189,7 @@ impl EngineFlags<'_> {
     }
 }
 
-fn read_key(file: &Path, header: Option<&HeaderName>) -> anyhow::Result<ApiKey> {
+pub(crate) fn read_key(file: &Path, header: Option<&HeaderName>) -> anyhow::Result<ApiKey> {
     let key = std::fs::read_to_string(file)?.trim().to_owned();
     ensure!(
         !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()),

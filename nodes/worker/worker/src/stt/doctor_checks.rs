@@ -9,7 +9,10 @@ use health::{
 use proto::v1::{CheckResult, CheckStatus};
 use tokio::time::Instant;
 
-use super::{Backend, EncodedRequest, SttEngine, SttError, SttPriority, SttRequest, Transport};
+use super::{
+    Backend, EncodedRequest, IntentEmbeddings, SttEngine, SttError, SttPriority, SttRequest,
+    Transport,
+};
 
 const KIND: DependencyKind = DependencyKind::SpeechToText;
 const SLOW_REMEDY: &str = "Give the engine more CPU or a smaller model, or IVR flows will not understand \
@@ -19,11 +22,7 @@ impl SttEngine {
     /// Tries each engine separately, because a working fallback would hide a broken primary engine.
     pub(crate) async fn check(&self) -> Vec<CheckResult> {
         let backends = [&self.0.primary].into_iter().chain(&self.0.fallback);
-        let engines = join_all(backends.map(|backend| self.check_backend(backend)));
-
-        let (mut results, embeddings) = tokio::join!(engines, self.check_embeddings());
-        results.extend(embeddings);
-        results
+        join_all(backends.map(|backend| self.check_backend(backend))).await
     }
 
     /// Tries the engine with this name. One that only refuses the audio is working.
@@ -48,15 +47,16 @@ impl SttEngine {
         }
         CheckResult { target: backend.name.to_owned(), ..result }
     }
+}
 
-    async fn check_embeddings(&self) -> Option<CheckResult> {
-        let service = self.0.embeddings.as_ref()?;
+impl IntentEmbeddings {
+    pub(crate) async fn check(&self) -> CheckResult {
         let attempt = async {
-            service.embed(&["test".to_owned()]).await.map_err(|error| format!("{error:#}"))?;
+            self.embed(&["test".to_owned()]).await.map_err(|error| format!("{error:#}"))?;
             Ok("fetched the embedding of a word".to_owned())
         };
         let result = try_dependency(KIND, Box::pin(attempt)).await;
-        Some(CheckResult { target: "embeddings".to_owned(), ..result })
+        CheckResult { target: "embeddings".to_owned(), ..result }
     }
 }
 

@@ -42,7 +42,7 @@ const DIMENSIONS_MAX: usize = 4_096;
 const MENU_TEXTS_MAX: usize = 1_200;
 
 /// An embeddings service, and the menus that have been trained with it.
-pub(super) struct IntentEmbeddings {
+pub(crate) struct IntentEmbeddings {
     client: Client,
     url: Url,
     model: String,
@@ -55,10 +55,10 @@ pub(super) struct IntentEmbeddings {
 
 /// Why only the phrases can be matched.
 #[derive(Debug)]
-pub(super) struct MeaningError {
+pub(crate) struct MeaningError {
     pub(super) status: MeaningStatus,
     /// It quotes neither the texts nor the service's response.
-    pub(super) message: String,
+    pub(crate) message: String,
 }
 
 impl IntentEmbeddings {
@@ -83,7 +83,7 @@ impl IntentEmbeddings {
 
     /// Returns the grammar's menu, and starts to train it if it is new. Returns `None` if the grammar
     /// has no meaning to compare.
-    pub(super) fn prepare(self: &Arc<Self>, grammar: &SpeechGrammar) -> Option<CachedMenu> {
+    pub(crate) fn prepare(self: &Arc<Self>, grammar: &SpeechGrammar) -> Option<CachedMenu> {
         let texts = Some(IntentClassifier::texts(grammar).len()).filter(|count| *count > 0)?;
         let (menu, sender) = self.cache().menu(grammar, texts);
         if let Some(sender) = sender {
@@ -102,7 +102,7 @@ impl IntentEmbeddings {
 
     /// Returns the meaning of each text. It waits for the menu's training until `trained_by`, and
     /// for the embeddings of the texts until `embedded_by`.
-    pub(super) async fn score(
+    pub(crate) async fn score(
         &self,
         mut menu: CachedMenu,
         language: &str,
@@ -140,7 +140,7 @@ impl IntentEmbeddings {
 
     /// Fails if the service has said that its model does not know a language. Such a model would
     /// find any two sentences of that language similar.
-    fn check_language(&self, tag: &str) -> Result<(), MeaningError> {
+    pub(crate) fn check_language(&self, tag: &str) -> Result<(), MeaningError> {
         let language = Some(api_types::language_tags::primary(tag)).filter(|it| !it.is_empty());
         let language = language.unwrap_or("en");
         let known = self.languages.lock().unwrap_or_else(PoisonError::into_inner);
@@ -156,6 +156,27 @@ impl IntentEmbeddings {
         let _permit = self.trainings.acquire().await?;
         let texts = IntentClassifier::texts(&grammar);
         ensure!(texts.len() <= MENU_TEXTS_MAX, "the menu has too many phrases");
+        let embeddings = self.embed_cached(&texts).await?;
+
+        let classifier = spawn_blocking(move || IntentClassifier::train(&grammar, embeddings));
+        classifier.await?.context("the service returns the same embedding for every text")
+    }
+
+    /// Returns the embeddings of a tenant's examples, which are fetched only once.
+    pub(crate) async fn embed_examples(&self, texts: &[&str]) -> anyhow::Result<Vec<Embedding>> {
+        let missing = {
+            let cache = self.cache();
+            texts.iter().filter(|text| !cache.embeddings.contains_key(**text)).count()
+        };
+        let _permit = match missing {
+            0 => None,
+            _ => Some(self.trainings.acquire().await?),
+        };
+        self.cache().make_room_for_embeddings(missing);
+        self.embed_cached(texts).await
+    }
+
+    async fn embed_cached(&self, texts: &[&str]) -> anyhow::Result<Vec<Embedding>> {
         let cached: Vec<Option<Embedding>> = {
             let cache = self.cache();
             texts.iter().map(|text| cache.embeddings.get(*text).cloned()).collect()
@@ -174,9 +195,7 @@ impl IntentEmbeddings {
             self.cache().clear();
             anyhow::bail!("the service has changed its model");
         }
-
-        let classifier = spawn_blocking(move || IntentClassifier::train(&grammar, embeddings));
-        classifier.await?.context("the service returns the same embedding for every text")
+        Ok(embeddings)
     }
 
     fn cache(&self) -> MutexGuard<'_, MenuCache> {
@@ -184,7 +203,7 @@ impl IntentEmbeddings {
     }
 
     /// Fetches any number of embeddings, and shows each to `on_fetched` when it arrives.
-    async fn embed_all(
+    pub(crate) async fn embed_all(
         &self,
         texts: &[String],
         on_fetched: impl Fn(&str, &Embedding),

@@ -143,7 +143,7 @@ impl HttpEngine {
 }
 
 /// Completes a base URL. The error does not quote the URL, because it may contain a password.
-pub(super) fn endpoint(text: &str, resource: &str) -> anyhow::Result<Url> {
+pub(crate) fn endpoint(text: &str, resource: &str) -> anyhow::Result<Url> {
     service_url::endpoint(text, resource).context("expected a URL such as http://127.0.0.1:8178")
 }
 
@@ -163,7 +163,7 @@ fn multipart_form(fields: &[(&str, &str)], wav: &[u8]) -> (String, Vec<u8>) {
     (format!("multipart/form-data; boundary={boundary}"), body)
 }
 
-pub(super) async fn read_body(mut response: Response) -> Result<Vec<u8>, SttError> {
+pub(crate) async fn read_body(mut response: Response) -> Result<Vec<u8>, SttError> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(root_cause)? {
         if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
@@ -175,7 +175,7 @@ pub(super) async fn read_body(mut response: Response) -> Result<Vec<u8>, SttErro
 }
 
 /// Reports the innermost error, such as "connection refused".
-pub(super) fn root_cause(error: reqwest::Error) -> SttError {
+pub(crate) fn root_cause(error: reqwest::Error) -> SttError {
     let error = error.without_url();
     let mut cause: &dyn std::error::Error = &error;
     while let Some(inner) = cause.source() {

@@ -31,7 +31,7 @@ pub(super) struct MenuCache {
 
 /// A menu whose classifier is ready or is being trained.
 #[derive(Clone)]
-pub(super) struct CachedMenu {
+pub(crate) struct CachedMenu {
     pub(super) training: watch::Receiver<Training>,
     pub(super) started_at: Instant,
     used_at: Instant,
@@ -73,7 +73,12 @@ impl MenuCache {
             let Some(key) = oldest.map(|(key, _)| *key) else { break };
             self.menus.remove(&key);
         }
-        if self.embeddings.len() + phrases > PHRASES_MAX {
+        self.make_room_for_embeddings(phrases);
+    }
+
+    /// Drops the embeddings that no menu uses, if further ones would exceed the limit.
+    pub(super) fn make_room_for_embeddings(&mut self, count: usize) {
+        if count > 0 && self.embeddings.len() + count > 2 * PHRASES_MAX {
             self.embeddings.retain(|_, embedding| Arc::strong_count(embedding) > 1);
         }
     }

@@ -1,7 +1,7 @@
 //! The `recognize` task, which transcribes a caller's utterance and matches it with a grammar, and
 //! the `match_sentences` task, which matches typed sentences in the same way.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use proto::v1::{
     MatchSentencesRequest, MatchSentencesResponse, MeaningStatus, RecognitionResult,
@@ -63,24 +63,24 @@ impl SttEngine {
         matching.await.map_err(|_| matching_failed())
     }
 
-    pub(crate) fn has_embeddings(&self) -> bool {
-        self.0.embeddings.is_some()
+    pub(crate) fn embeddings(&self) -> Option<Arc<IntentEmbeddings>> {
+        self.0.embeddings.clone()
     }
+}
 
+impl IntentEmbeddings {
     pub(crate) async fn match_sentences(
-        &self,
+        self: &Arc<Self>,
         request: MatchSentencesRequest,
     ) -> Result<MatchSentencesResponse, TaskFailure> {
         let (grammar, sentences) = (request.grammar.unwrap_or_default(), request.sentences);
         let inputs: Vec<_> = sentences.iter().map(|it| meaning_input(&grammar, it)).collect();
         let texts: Vec<String> = inputs.iter().flatten().cloned().collect();
-        let menu = self.0.embeddings.as_ref().and_then(|it| Some((it, it.prepare(&grammar)?)));
-        let meanings = match menu {
-            Some((embeddings, menu)) => {
+        let meanings = match self.prepare(&grammar) {
+            Some(menu) => {
                 let trained_by = Instant::now() + TYPED_WAIT;
                 let embedded_by = trained_by + TYPED_WAIT_PER_SENTENCE * texts.len() as u32;
-                Box::pin(embeddings.score(menu, &grammar.language, texts, trained_by, embedded_by))
-                    .await
+                Box::pin(self.score(menu, &grammar.language, texts, trained_by, embedded_by)).await
             }
             None => Ok(Vec::new()),
         };

@@ -46,17 +46,21 @@ impl TaskExecutor {
                 None => Vec::new(),
             }
         };
-        let (mut result, stt, database, voicemail_store, tts, smtp) = tokio::join!(
+        let (mut result, stt, database, voicemail_store, tts, smtp, embeddings, model) = tokio::join!(
             recordings,
             stt,
             Box::pin(self.check_database(checks)),
             Box::pin(self.check_voicemail_store(checks)),
             Box::pin(self.check_tts(checks)),
             Box::pin(self.check_smtp()),
+            Box::pin(self.check_embeddings()),
+            Box::pin(self.check_language_model()),
         );
 
         result.checks.extend(stt);
-        result.checks.extend([database, voicemail_store, tts, smtp].into_iter().flatten());
+        result.checks.extend(
+            [embeddings, model, database, voicemail_store, tts, smtp].into_iter().flatten(),
+        );
         result.checks.extend(check_certificates(self.trust.expiry_times()));
         result
     }
@@ -127,6 +131,17 @@ impl TaskExecutor {
             true => result,
             false => Check::Dependency(kind).warning(&result.message, &result.remedy),
         })
+    }
+
+    async fn check_embeddings(&self) -> Option<CheckResult> {
+        Some(self.assistant.embeddings.as_ref()?.check().await)
+    }
+
+    async fn check_language_model(&self) -> Option<CheckResult> {
+        let model = self.assistant.model.as_ref()?;
+        let attempt =
+            async { model.probe().await.map(|()| "accepted a request for a summary".to_owned()) };
+        Some(try_dependency(DependencyKind::LanguageModel, attempt).await)
     }
 
     async fn check_smtp(&self) -> Option<CheckResult> {

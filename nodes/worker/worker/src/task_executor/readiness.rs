@@ -134,6 +134,10 @@ impl TaskExecutor {
                 let probed = self.probe_voicemail_store(object).await;
                 probed.map_err(|error| mtls::describe_transport_error(&error))
             }
+            (DependencyKind::LanguageModel, ..) => match &self.assistant.model {
+                Some(model) => model.probe().await,
+                None => Ok(()),
+            },
             (DependencyKind::Smtp, ..) => self.mailer.check().await.map(drop),
             (DependencyKind::SpeechToText, _, Some(engine), _) => {
                 engine.probe(&dependency.name).await

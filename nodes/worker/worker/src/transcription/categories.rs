@@ -6,12 +6,17 @@ use speech_text::{contains_phrase, index_terms};
 use super::segments::{AGENT, CUSTOMER};
 
 /// Returns the names of the categories whose rules match a call that was in `queues`.
-pub(super) fn matching_categories(
+pub(super) fn matching_categories<'a>(
     categories: &[Category],
-    segments: &[TranscriptSegment],
+    segments: impl Iterator<Item = &'a TranscriptSegment>,
     queues: &[String],
     language: &str,
 ) -> Vec<String> {
+    if categories.is_empty() {
+        return Vec::new();
+    }
+    let segments: Vec<_> = segments.collect();
+
     // Each side's words form one sequence, because an engine may end a segment within a phrase.
     let [customer, agent] = [CUSTOMER, AGENT].map(|speaker| {
         let own = segments.iter().filter(|segment| segment.speaker == speaker);
@@ -62,7 +67,7 @@ mod tests {
             Category { queues: vec!["support".into()], ..rule("in-support", "contract") },
             Category { queues: vec!["sales".into()], ..rule("in-sales", "contract") },
         ];
-        let found = matching_categories(&categories, &segments, &["support".into()], "en");
+        let found = matching_categories(&categories, segments.iter(), &["support".into()], "en");
         assert_eq!(found, ["churn", "offer", "in-support"]);
     }
 }

@@ -11,7 +11,7 @@ use super::segments::AGENT;
 
 /// Speech that begins this soon after a segment can change how the segment is redacted. So can all
 /// earlier speech, because a customer may take any time to answer.
-const CONTEXT_MS: u64 = 20_000;
+pub(super) const CONTEXT_MS: u64 = 20_000;
 /// The shortest time from the start of a question to the end of its answer.
 const EXCHANGE_MS_MIN: u64 = 1_500;
 
@@ -33,7 +33,7 @@ impl Draft {
         Self {
             segments: stored.into_iter().map(|segment| (segment, true)).collect(),
             language: language.to_owned(),
-            kept: KeptNumbers { phone: task.keep_phone_numbers, order: task.keep_order_numbers },
+            kept: kept_numbers(task),
         }
     }
 
@@ -45,29 +45,47 @@ impl Draft {
     /// Returns the redacted segments. `pending_from_ms` is the start of the earliest speech that has
     /// not been transcribed yet.
     pub(super) fn redacted(&self, pending_from_ms: Option<u64>) -> Vec<TranscriptSegment> {
-        let mut order: Vec<usize> = (0..self.segments.len()).collect();
-        order.sort_by_key(|index| dialogue_time_ms(&self.segments[*index].0));
-        let utterance = |index: &usize| {
-            let (segment, _) = &self.segments[*index];
+        let lacks_context = |segment: &TranscriptSegment| {
             let until_ms = segment.offset_ms + segment.duration_ms + CONTEXT_MS;
-            Utterance {
-                is_agent: segment.speaker == AGENT,
-                text: &segment.text,
-                lacks_context: pending_from_ms.is_some_and(|from_ms| from_ms < until_ms),
-            }
+            pending_from_ms.is_some_and(|from_ms| from_ms < until_ms)
         };
-        let dialogue: Vec<_> = order.iter().map(utterance).collect();
+        let dialogue: Vec<_> =
+            self.segments.iter().map(|(it, _)| (it, lacks_context(it))).collect();
+        let texts = redact_dialogue(&dialogue, &self.language, self.kept);
 
-        let mut segments: Vec<_> = self.segments.iter().map(|(it, _)| it.clone()).collect();
-        for (index, text) in order.into_iter().zip(redact(&dialogue, &self.language, self.kept)) {
-            // A redacted number is taken for a card's, so a second pass would remove its neighbours.
-            let (_, is_final) = self.segments[index];
-            if !is_final {
-                segments[index].text = text;
-            }
-        }
-        segments
+        // A redacted number is taken for a card's, so a second pass would remove its neighbours.
+        let segments =
+            self.segments.iter().zip(texts).map(|((segment, is_final), text)| match is_final {
+                true => segment.clone(),
+                false => TranscriptSegment { text, ..segment.clone() },
+            });
+        segments.collect()
     }
+}
+
+pub(super) const fn kept_numbers(task: &TranscriptionTask) -> KeptNumbers {
+    KeptNumbers { phone: task.keep_phone_numbers, order: task.keep_order_numbers }
+}
+
+/// Returns the redacted text of each segment, given with whether speech near it is still unknown.
+pub(super) fn redact_dialogue(
+    segments: &[(&TranscriptSegment, bool)],
+    language: &str,
+    kept: KeptNumbers,
+) -> Vec<String> {
+    let mut order: Vec<usize> = (0..segments.len()).collect();
+    order.sort_by_key(|index| dialogue_time_ms(segments[*index].0));
+    let utterance = |index: &usize| {
+        let (segment, lacks_context) = segments[*index];
+        Utterance { is_agent: segment.speaker == AGENT, text: &segment.text, lacks_context }
+    };
+    let dialogue: Vec<_> = order.iter().map(utterance).collect();
+
+    let mut texts = vec![String::new(); segments.len()];
+    for (index, text) in order.into_iter().zip(redact(&dialogue, language, kept)) {
+        texts[index] = text;
+    }
+    texts
 }
 
 /// Returns a segment's place in the dialogue that is redacted. A customer who talks on, or whose

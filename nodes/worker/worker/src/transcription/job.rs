@@ -5,13 +5,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use history_db::{Database, transcripts::TranscriptJob};
-use proto::v1::{CallRecording, Transcript, TranscriptionResult, TranscriptionTask};
-use recording::conversation::conversation_metrics;
+use history_db::{Database, assist::LiveTurn, transcripts::TranscriptJob};
+use proto::v1::{
+    CallRecording, Transcript, TranscriptSegment, TranscriptionResult, TranscriptionTask,
+};
+use recording::conversation::{conversation_metrics, is_transcribable};
 use telemetry::{Span, TraceSpanKind};
 use tokio::time::sleep;
 
-use super::{Draft, SpeechAudio, Transcriber, categories::matching_categories};
+use super::{
+    Draft, SpeechAudio, Transcriber, categories::matching_categories, live_draft::period_of,
+};
 use crate::{
     recordings::{RecordingArchive, RecordingError},
     stt::SttError,
@@ -81,10 +85,35 @@ impl JobRunner<'_> {
             let recording =
                 self.database.recording(job.tenant.as_ref(), None, job.source_id).await?;
             let recording = recording.ok_or(JobError::LeaseLost)?;
-            let audio = SpeechAudio::of_recording(archive, self.task, &recording, job.turns_done);
-            self.transcribe(job.clone(), audio, Some(&recording)).await
+            let live = self.reusable_turns(job, &recording).await?;
+            let done: Vec<_> = live.iter().map(period_of).collect();
+            let audio =
+                SpeechAudio::of_recording(archive, self.task, &recording, &done, job.turns_done);
+
+            // The draft of an earlier run already has them.
+            let known =
+                live.into_iter().filter(|_| job.turns_done == 0).flat_map(|turn| turn.segments);
+            self.transcribe(job.clone(), audio, known.collect(), Some(&recording)).await
         });
         self.with_lease(job, transcribing).await
+    }
+
+    /// Returns the turns of the live transcript that the engine need not hear again.
+    async fn reusable_turns(
+        &self,
+        job: &TranscriptJob,
+        recording: &CallRecording,
+    ) -> Result<Vec<LiveTurn>, JobError> {
+        let progress =
+            self.database.live_progress(job.tenant.as_ref(), &[recording.id]).await?.pop();
+        let mut turns = progress.map(|(_, progress)| progress.turns).unwrap_or_default();
+
+        // A live transcript does not name an external party.
+        let is_named =
+            |turn: &LiveTurn| !turn.is_agent || turn.segments.iter().all(|it| !it.party.is_empty());
+        let is_allowed = is_transcribable(recording);
+        turns.retain(|turn| turn.is_settled && is_named(turn) && is_allowed(&turn.period_ms));
+        Ok(turns)
     }
 
     pub(super) async fn transcribe_voicemail(
@@ -93,7 +122,7 @@ impl JobRunner<'_> {
         wav: &[u8],
     ) -> Result<(), JobError> {
         let audio = SpeechAudio::of_voicemail(wav, job.turns_done).await?;
-        self.with_lease(job, Box::pin(self.transcribe(job.clone(), audio, None))).await
+        self.with_lease(job, Box::pin(self.transcribe(job.clone(), audio, Vec::new(), None))).await
     }
 
     /// Records the outcome of a run, and returns whether the task may take another job.
@@ -126,6 +155,7 @@ impl JobRunner<'_> {
         &self,
         mut job: TranscriptJob,
         mut audio: SpeechAudio,
+        known: Vec<TranscriptSegment>,
         recording: Option<&CallRecording>,
     ) -> Result<(), JobError> {
         let language = match job.language.as_str() {
@@ -133,6 +163,7 @@ impl JobRunner<'_> {
             language => language.to_owned(),
         };
         let mut draft = Draft::new(std::mem::take(&mut job.draft), &language, self.task);
+        draft.extend(known);
         while let Some(segments) = self.transcriber.transcribe_next(&mut audio, &language).await? {
             job.turns_done += 1;
             draft.extend(segments);
@@ -154,7 +185,12 @@ impl JobRunner<'_> {
 
         let segments = draft.redacted(None);
         let categories = recording.map(|recording| {
-            matching_categories(&self.task.categories, &segments, &recording.queues, &language)
+            matching_categories(
+                &self.task.categories,
+                segments.iter(),
+                &recording.queues,
+                &language,
+            )
         });
         let transcript = Transcript {
             language,

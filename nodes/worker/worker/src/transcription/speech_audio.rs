@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use audio::{AudioClip, SAMPLE_RATE_HZ};
 use proto::v1::{CallRecording, TranscriptionTask};
-use recording::conversation::{Turn, recording_windows, voicemail_windows};
+use recording::conversation::{TranscribedPeriod, Turn, recording_windows, voicemail_windows};
 use tokio::task::spawn_blocking;
 
 use super::JobError;
@@ -24,14 +24,15 @@ enum Source {
 }
 
 impl SpeechAudio {
-    /// Returns the speech of a recording after its first `turns_done` turns.
+    /// Returns the speech of a recording that is not `done`, after its first `turns_done` turns.
     pub(super) fn of_recording(
         archive: &RecordingArchive,
         task: &TranscriptionTask,
         recording: &CallRecording,
+        done: &[TranscribedPeriod],
         turns_done: usize,
     ) -> Self {
-        let later = skip_turns(recording_windows(recording), turns_done);
+        let later = skip_turns(recording_windows(recording, done), turns_done);
         let reader = archive.read_turns(task, recording, later.iter().flatten().cloned());
         Self { source: Source::Recording(Box::new(reader)), current: VecDeque::new(), later }
     }

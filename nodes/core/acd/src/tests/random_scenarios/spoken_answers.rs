@@ -82,6 +82,9 @@ impl RandomScenario {
             digits: self.text(&["", "1", "10", "123", "1234567", "x"]),
             value: self.text(&["", "2099-03-02", "1970-01-01", "15:00", "49.90", "\u{100000}"]),
             command: [0, 0, 0, 0, 0, 0, 0, 1, 2, 9][self.rng.usize(..10)],
+            times: Vec::from_iter(
+                (0..self.rng.u8(..3)).map(|_| self.text(&["03:00", "15:00", "x"])),
+            ),
         };
         Some(match self.rng.u8(..8) {
             0 => {

@@ -183,23 +183,26 @@ fn open_query(
     Ok(query)
 }
 
-/// Returns the saved replies. A transfer can bring an agent a conversation of any queue, so the list
-/// depends only on the user's business units.
-pub(super) fn saved_replies(client: &Client) -> Vec<SavedReplyInfo> {
-    let info = |document: &Document| match &document.kind {
-        Some(Kind::SavedReply(reply)) if document.tenant == client.tenant.name.wire_name() => {
-            Some(SavedReplyInfo {
-                name: reply.name.clone(),
-                title: document.title.clone(),
-                text: reply.text.clone(),
-                queues: reply.queues.clone(),
-                shortcut: reply.shortcut.clone(),
-            })
-        }
-        _ => None,
-    };
-    let replies = client.tenant.documents.of_kind_named("SavedReply").filter_map(|it| info(it));
-    replies.filter(|reply| client.access.may_send("SavedReply", &reply.name)).collect()
+impl Client {
+    /// Returns the saved replies. A transfer can bring an agent a conversation of any queue, so the list
+    /// depends only on the user's business units.
+    pub(crate) fn saved_replies(&self) -> Vec<SavedReplyInfo> {
+        let info = |document: &Document| match &document.kind {
+            Some(Kind::SavedReply(reply)) if document.tenant == self.tenant.name.wire_name() => {
+                Some(SavedReplyInfo {
+                    name: reply.name.clone(),
+                    title: document.title.clone(),
+                    text: reply.text.clone(),
+                    queues: reply.queues.clone(),
+                    shortcut: reply.shortcut.clone(),
+                    link: reply.link.clone(),
+                })
+            }
+            _ => None,
+        };
+        let replies = self.tenant.documents.of_kind_named("SavedReply").filter_map(|it| info(it));
+        replies.filter(|reply| self.access.may_send("SavedReply", &reply.name)).collect()
+    }
 }
 
 fn page_size(requested: u32) -> u32 {

@@ -97,6 +97,21 @@ impl RecordingStore {
         Ok(end.map_or(Some(Vec::new()), |end| parse_slice_table(&object.name, &end)))
     }
 
+    /// Reads a whole shared object, or returns `None` if it does not exist yet.
+    pub(in crate::recordings) async fn read_shared_object(
+        &self,
+        name: &SharedObjectName,
+    ) -> Result<Option<Vec<u8>>, RecordingError> {
+        let path = Path::from(name.to_string());
+        for location in self.chunk_locations() {
+            let reading = location.read_range(&path, 0..SHARED_OBJECT_BYTES_MAX as u64);
+            if let Some(object) = self.read("read from", READ_TIMEOUT, reading).await? {
+                return Ok(Some(object));
+            }
+        }
+        Ok(None)
+    }
+
     /// Reads the chunk in a slice. A slice that cannot be decrypted reads as empty, and so as damaged.
     pub(super) async fn read_slice(
         &self,

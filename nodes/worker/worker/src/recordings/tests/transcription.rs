@@ -1,5 +1,7 @@
 //! Tests of transcription tasks with assembled recordings and a stand-in engine.
 
+mod live;
+
 use std::ops::Range;
 
 use axum::http::StatusCode;
@@ -21,8 +23,13 @@ const TRANSCRIPT: [(i64, &str); 4] = [
 ];
 
 impl Tenant {
-    /// Records a call with a prompt, a hold with music, a secret answer and a long silence.
     async fn conversation(&mut self, worker: &RecordingArchive, id: u64) {
+        let call = self.conversation_call(id);
+        self.publish(worker, call).await;
+    }
+
+    /// Makes a call with a prompt, a hold with music, a secret answer and a long silence.
+    fn conversation_call(&mut self, id: u64) -> Call {
         let customer = [
             (REQUEST, 2_400..3_200),
             (FORBIDDEN, 3_500..5_300),
@@ -31,17 +38,16 @@ impl Tenant {
             (CARD_END, 8_300..8_900),
         ];
         let agent = [(GREETING, 1_400..2_000), (FORBIDDEN, 4_000..5_000), (NOISE, 9_500..10_100)];
-        self.record_tones(worker, id, &customer, &agent).await;
+        self.tone_call(id, &customer, &agent)
     }
 
-    /// Records a call that has a hold from 3.4 to 5.4 s, and a pause from 6.6 to 8 s.
-    async fn record_tones(
+    /// Uploads a call that has a hold from 3.4 to 5.4 s, and a pause from 6.6 to 8 s.
+    fn tone_call(
         &mut self,
-        worker: &RecordingArchive,
         id: u64,
         customer: &[(Tone, Range<u32>)],
         agent: &[(Tone, Range<u32>)],
-    ) {
+    ) -> Call {
         let prompts =
             [(FORBIDDEN, 0..1_300), (FORBIDDEN, 3_500..5_300), (FORBIDDEN, 11_000..11_500)];
         let start_ms = self.now_ms;
@@ -85,6 +91,11 @@ impl Tenant {
         };
         let (indexes, call) = (Vec::from_iter(0..chunks.len()), Call { end, chunks });
         self.upload(&call, &indexes);
+        call
+    }
+
+    async fn publish(&mut self, worker: &RecordingArchive, call: Call) {
+        let id = call.end.recording;
         self.report(call.end).await;
         self.wait(worker, 5 * SECOND_MS).await;
         assert_eq!(self.get(id).await.state(), RecordingState::Ready);
@@ -201,7 +212,8 @@ async fn answer_stays_behind_its_question_and_is_never_stored() {
     let mut tenant = Tenant::new(&database.open(), 1);
     let (worker, transcriber) = (tenant.worker(), engine.transcriber().without_time());
     let customer = [(NAME, 1_600..3_000), (CODE, 10_000..10_600)];
-    tenant.record_tones(&worker, 1, &customer, &[(CODE_QUESTION, 8_400..9_200)]).await;
+    let call = tenant.tone_call(1, &customer, &[(CODE_QUESTION, 8_400..9_200)]);
+    tenant.publish(&worker, call).await;
     engine.state().joins_segments = true;
 
     // Each task ends after one turn, so every draft passes through the database.

@@ -134,7 +134,7 @@ async fn caller_does_not_wait_for_a_training_that_began_long_ago() {
     let started = Instant::now();
     assert_eq!(live_meaning(embeddings, menu.clone(), &grammar, "money", never).await, None);
     assert!(started.elapsed() < TRAINING_WAIT);
-    let error = embeddings.score(menu, Vec::new(), Instant::now(), never).await.err();
+    let error = embeddings.score(menu, "en", Vec::new(), Instant::now(), never).await.err();
     assert_eq!(error.map(|error| error.status), Some(MeaningStatus::Loading));
 }
 

@@ -237,9 +237,15 @@ pub(super) fn queue(page: &mut ConfigReferencePage, kind: DocumentKind) {
             "Queue.script_fields",
             list(section("script-field", "field"), limits::SCRIPT_FIELDS_MAX),
         ),
+        row(
+            "disposition_examples",
+            "Queue.disposition_examples",
+            list(section("disposition-examples", "disposition"), limits::DISPOSITIONS_WITH_EXAMPLES_MAX),
+        ),
         row("alerts", "Queue.alerts", section("alert-settings", "alert settings")),
     ];
     page.kind(kind, &[scalar_rows("Queue"), rest].concat());
+    page.nested("Disposition examples", "DispositionExamples", &scalar_rows("DispositionExamples"));
     let field_name = row("name", "ScriptField.name", name()).required();
     page.nested(
         "Script field",
