@@ -1,1 +1,1 @@
-import{l as o}from"./ui.field-HASH.js";function t(e){return o(e,"Admin/SwitchQueue")}function i(e){return t(e)||o(e,"Admin/MonitorCall")}function s({supervised_teams:e}){return e.length>0&&!e.some(n=>n.endsWith(" (no team)"))}export{t as a,i as b,s as c};
+import{l as o}from"./ui.hooks-HASH.js";function t(e){return o(e,"Admin/SwitchQueue")}function i(e){return t(e)||o(e,"Admin/MonitorCall")}function s({supervised_teams:e}){return e.length>0&&!e.some(n=>n.endsWith(" (no team)"))}export{t as a,i as b,s as c};

@@ -1,1 +1,1 @@
-import{a as n,c as t}from"./ui.field-HASH.js";import{f as p}from"./preact.jsx-runtime.dist.jsxRuntime-HASH.js";function m(r){let e;return function(d){let[o,u]=n(()=>e);return t(()=>{r().then(f=>u(()=>e=f.default),()=>{})},[]),o?p(o,{...d}):null}}export{m as a};
+import{a as n,c as t}from"./ui.hooks-HASH.js";import{f as p}from"./preact.jsx-runtime.dist.jsxRuntime-HASH.js";function m(r){let e;return function(d){let[o,u]=n(()=>e);return t(()=>{r().then(f=>u(()=>e=f.default),()=>{})},[]),o?p(o,{...d}):null}}export{m as a};

@@ -1,1 +1,1 @@
-import{r as o}from"./ui.dialog-HASH.js";import{g as m}from"./ui.messages-HASH.js";import{f as e}from"./preact.jsx-runtime.dist.jsxRuntime-HASH.js";function r(){return e("span",{class:"zone-name",title:m.timeZoneNote(o()),children:o().replaceAll("_"," ")})}export{r as a};
+import{r as o}from"./ui.format-HASH.js";import{g as m}from"./ui.messages-HASH.js";import{f as e}from"./preact.jsx-runtime.dist.jsxRuntime-HASH.js";function r(){return e("span",{class:"zone-name",title:m.timeZoneNote(o()),children:o().replaceAll("_"," ")})}export{r as a};

@@ -18,7 +18,7 @@ import { pageTitles } from './titles.ts';
 const DISPOSITION_KEYS = ['dispositions', 'opt_out_dispositions', 'breaks', 'require_disposition'];
 const PAUSE_KEYS = ['recording_auto_resume_seconds', 'recording_dtmf_masking'];
 const CONSENT_KEYS = ['recording_announcement', 'recording_after_external_transfer'];
-const RECORDING_KEYS = ['recording_retention_days', 'recording_minimum_retention_days', 'recording_retention_grace_days', 'recording_format', 'recording_code', 'transcription', 'transcripts_keep_phone_numbers', 'transcripts_keep_order_numbers'];
+const RECORDING_KEYS = ['recording_retention_days', 'recording_minimum_retention_days', 'recording_retention_grace_days', 'recording_format', 'recording_code', 'transcription', 'transcripts_keep_phone_numbers', 'transcripts_keep_order_numbers', 'live_transcripts', 'summaries'];
 export const SCIM_KEYS = ['scim_access'];
 const LOGIN_KEYS = ['login_policy', 'sso', 'audit_retention_days'];
 /** The settings of the whole cluster, which only the default tenant has. */

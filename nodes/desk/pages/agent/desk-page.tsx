@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { servesCalls, servesText, worksWithText } from '../api/agent-states.ts';
 import { can } from '../api/client.ts';
+import { hasAgentAssist } from '../api/cluster-version.ts';
 import { textQueues } from '../api/session-queues.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
@@ -26,6 +27,7 @@ import { StatusCard } from './status-card.tsx';
 import { TodayCard } from './today-card.tsx';
 
 const AgentConversations = lazy(() => import('../conversations/agent-conversations.tsx'));
+const CallAssist = lazy(() => import('../assist/call-assist.tsx'));
 const WriteButton = lazy(async () => ({ default: (await import('../conversations/write-dialog.tsx')).WriteButton }));
 const ForwardingCard = lazy(() => import('./forwarding-card.tsx'));
 
@@ -48,6 +50,8 @@ function Desk(): VNode {
   const canBecomeReady = canWork && (!isMicrophoneDenied || servesText(agent ?? {})) && !agent?.disposition_due;
   const canPickUp = canBecomeReady && !isMicrophoneDenied && CAN_PICK_UP.includes(agent?.state ?? '');
   const hasText = worksWithText(agent);
+  const mayRead = hasAgentAssist(session) && can(session, 'Assist/GetLiveTranscript');
+  const transcribedCalls = calls.filter((call) => mayRead && call.recording_state && agent && !isRingingFor(call, agent));
 
   const { startHandover, ...directory } = useHandover(agent);
 
@@ -66,6 +70,7 @@ function Desk(): VNode {
       </div>
       <div class="stack">
         {agent && calls.length ? <>{calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}</> : !hasText && <NoActiveCall agent={agent} />}
+        {transcribedCalls.map((call) => <CallAssist key={call.call} call={call} isOwn />)}
         {canWork && <DispositionForms agent={agent} calls={calls} recentCalls={recentCalls.data ?? []} />}
         {agent && hasText && <AgentConversations agent={agent} />}
         {agent && <Callbacks agent={agent} canPickUp={canPickUp} />}

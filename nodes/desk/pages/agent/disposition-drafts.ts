@@ -20,6 +20,8 @@ export interface Draft extends Values {
   party: string;
   /** It is undefined for a call that ended before the page was opened. */
   customer?: Customer;
+  /** The queue from which the agent had the call. It is undefined in the same case. */
+  queue?: string;
   choices: string[];
   isRequired: boolean;
   fields: ScriptField[];
@@ -28,7 +30,7 @@ export interface Draft extends Values {
 }
 
 /** What the page knows about a call before the server has answered. */
-type KnownCall = Pick<Draft, 'party' | 'customer' | 'choices'>;
+type KnownCall = Pick<Draft, 'party' | 'customer' | 'queue' | 'choices'>;
 
 const NO_VALUES: Values = { disposition: '', note: '', answers: {} };
 const NEW_DRAFT = { party: '', choices: [], isRequired: false, fields: [], ...NO_VALUES, base: NO_VALUES };

@@ -2,6 +2,8 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { isWithCaller } from '../api/agent-states.ts';
+import { can, decimalCallId } from '../api/client.ts';
+import { hasAgentAssist } from '../api/cluster-version.ts';
 import type { Contact, DeskAgent, DeskCall } from '../api/types.ts';
 import { queueDispositions } from '../dispositions.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -17,6 +19,7 @@ import { dispositionDrafts, isSaved, SAVE_DELAY_MS, storedAnswer, type Dispositi
 import { FollowUpButtons } from './follow-up-buttons.tsx';
 import { t } from './messages.ts';
 
+const SummaryReview = lazy(() => import('../assist/summary-review.tsx'));
 const ScriptFields = lazy(() => import('./script-fields.tsx'));
 
 /** The server rejects longer notes. */
@@ -52,7 +55,7 @@ export function DispositionForms({ agent, calls, recentCalls }: DispositionForms
     const connected = isWithCaller(agent) ? calls : [];
     for (const call of connected.filter((one) => !loadedStages.current.includes(stageOf(one)))) {
       const party = otherParty(call, session.name, live, session.destinations).name;
-      void store.load(call.call, { party, customer: customerOf(call), choices: queueDispositions(session, call.queue) });
+      void store.load(call.call, { party, customer: customerOf(call), queue: call.queue, choices: queueDispositions(session, call.queue) });
     }
     loadedStages.current = connected.map(stageOf);
     const focusedCall = document.activeElement?.closest<HTMLElement>('.agent-disposition')?.dataset.call;
@@ -82,7 +85,7 @@ interface DispositionFormProps {
 }
 
 function DispositionForm({ store, draft, party, isDue, hasEnded, isEarlier }: DispositionFormProps): VNode {
-  const { call, disposition, note } = draft;
+  const [{ session }, { call, disposition, note }] = [useApp(), draft];
   const title = party ? `${common.disposition}: ${party}` : common.disposition;
   const error = store.errors.get(call);
   const isIncomplete = (draft.isRequired && !disposition) || draft.fields.some((field) => field.required && !storedAnswer(draft, field));
@@ -106,6 +109,10 @@ function DispositionForm({ store, draft, party, isDue, hasEnded, isEarlier }: Di
             onInput={(event) => store.edit(call, { note: event.currentTarget.value }, SAVE_DELAY_MS)} />
         )}
       </Field>
+      {hasEnded && hasAgentAssist(session) && can(session, 'Assist/SuggestSummary') && (
+        <SummaryReview source={{ call_id: decimalCallId(call) }} queue={draft.queue} choices={draft.choices} disposition={disposition}
+          onChoose={(choice) => store.edit(call, { disposition: choice }, 0)} />
+      )}
       {hasEnded && draft.customer && <FollowUpButtons callId={call} party={party} customer={draft.customer} />}
       {error && (
         <p class="error-box" role="alert">

@@ -74,3 +74,8 @@ export function hasLanguageTags(session: Session): boolean {
 export function hasWeekdayDates(session: Session): boolean {
   return session.cluster_version >= 16;
 }
+
+/** Returns whether the cluster has live transcripts, suggested replies and summaries. All need cluster version 16. */
+export function hasAgentAssist(session: Session): boolean {
+  return session.cluster_version >= 16;
+}

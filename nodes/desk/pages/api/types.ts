@@ -42,6 +42,12 @@ export interface Methods {
   'Alerts/ListAlerts': [ListAlertsRequest, AlertList];
   'Alerts/GetAlertSettings': [GetAlertSettingsRequest, AlertSettingsReply];
   'Alerts/SetAlertSettings': [SetAlertSettingsRequest, AlertSettingsReply];
+  'Assist/GetLiveTranscript': [GetLiveTranscriptRequest, LiveTranscript];
+  'Assist/ListSuggestedReplies': [AssistSource, SuggestedReplies];
+  'Assist/SuggestSummary': [SuggestSummaryRequest, SuggestedSummary];
+  'Assist/ReviewSummary': [ReviewSummaryRequest, ContactSummary];
+  'Assist/ListSummaries': [AssistSource, SummaryList];
+  'AssistReports/GetSuggestionReport': [GetSuggestionReportRequest, SuggestionReport];
   'Switches/ListSwitches': [ListSwitchesRequest, SwitchList];
   'Switches/SetSwitch': [SetSwitchRequest, SwitchInfo];
   'AuditLog/ListAuditEntries': [ListAuditEntriesRequest, AuditEntryList];
@@ -337,6 +343,7 @@ export interface ActiveAlert {
   threshold: number;
   raised_at_ms: number;
   emergency_call?: EmergencyCall;
+  category_match?: CategoryMatch;
 }
 
 export interface ActivityMapping {
@@ -585,9 +592,10 @@ export interface AlertMeasurement {
   value: number;
   threshold: number;
   emergency_call?: EmergencyCall;
+  category_match?: CategoryMatch;
 }
 
-export type AlertMetric = 'ALERT_METRIC_UNSPECIFIED' | 'ALERT_METRIC_WAITING_CALLS' | 'ALERT_METRIC_LONGEST_WAIT' | 'ALERT_METRIC_SERVICE_LEVEL' | 'ALERT_METRIC_READY_AGENTS' | 'ALERT_METRIC_TALK_TIME' | 'ALERT_METRIC_WRAP_UP_TIME' | 'ALERT_METRIC_NOT_READY_TIME' | 'ALERT_METRIC_EMERGENCY_CALL';
+export type AlertMetric = 'ALERT_METRIC_UNSPECIFIED' | 'ALERT_METRIC_WAITING_CALLS' | 'ALERT_METRIC_LONGEST_WAIT' | 'ALERT_METRIC_SERVICE_LEVEL' | 'ALERT_METRIC_READY_AGENTS' | 'ALERT_METRIC_TALK_TIME' | 'ALERT_METRIC_WRAP_UP_TIME' | 'ALERT_METRIC_NOT_READY_TIME' | 'ALERT_METRIC_EMERGENCY_CALL' | 'ALERT_METRIC_CATEGORY';
 
 export interface AlertRecord {
   event: AlertEvent;
@@ -599,6 +607,7 @@ export interface AlertRecord {
   threshold: number;
   raised_at_ms: number;
   emergency_call?: EmergencyCall;
+  category_match?: CategoryMatch;
 }
 
 export interface AlertSettings {
@@ -686,6 +695,11 @@ export interface ApplyRequest {
 export interface AssignmentList {
   agents: AgentAssignments[];
   next_page_token: string;
+}
+
+export interface AssistSource {
+  call_id: number | string;
+  conversation_id: number | string;
 }
 
 export interface AttachGateway {
@@ -1260,6 +1274,12 @@ export interface Category {
   exclude: string[];
   speaker: Speaker;
   queues: string[];
+  alert: boolean;
+}
+
+export interface CategoryMatch {
+  call: number | string;
+  categories: string[];
 }
 
 export interface CategoryReport {
@@ -1337,6 +1357,8 @@ export interface Centre {
   transcription: TranscriptionPolicy;
   transcripts_keep_phone_numbers: boolean;
   transcripts_keep_order_numbers: boolean;
+  live_transcripts: boolean;
+  summaries: boolean;
   service_level_short_abandons: ShortAbandonRule;
   service_level_overflow: LeftQueueRule;
   service_level_voicemail: LeftQueueRule;
@@ -1606,6 +1628,7 @@ export interface Command {
   report_leg_quality?: ReportLegQuality;
   update_text_presence?: UpdateTextPresence;
   advance_text_flows?: AdvanceTextFlows;
+  report_category_match?: CategoryMatch;
 }
 
 export interface CommandCompleted {
@@ -1823,6 +1846,17 @@ export interface ContactSegment {
   result: string;
   announced_wait_ms: number;
   announced_after_ms: number;
+}
+
+export interface ContactSummary {
+  id: number;
+  agent: string;
+  state: SummaryState;
+  reason?: SummaryStatement;
+  outcome?: SummaryStatement;
+  follow_up?: SummaryStatement;
+  suggested_disposition: string;
+  created_at_ms: number;
 }
 
 export interface ContactSurvey {
@@ -2452,6 +2486,11 @@ export interface Disposition {
   required: boolean;
   fields: ScriptField[];
   answers: { [key: string]: string };
+}
+
+export interface DispositionExamples {
+  disposition: string;
+  examples: string[];
 }
 
 export interface DispositionRecord {
@@ -3290,6 +3329,12 @@ export interface GetForecastRequest {
 
 export type GetImportMappingsRequest = { [key: string]: never };
 
+export interface GetLiveTranscriptRequest {
+  call_id: number | string;
+  revision: string;
+  wait_seconds: number;
+}
+
 export interface GetMobileForwardingRequest {
   name: string;
 }
@@ -3364,6 +3409,12 @@ export interface GetSmsRequest {
 export type GetStaffingOptionsRequest = { [key: string]: never };
 
 export type GetStatusRequest = { [key: string]: never };
+
+export interface GetSuggestionReportRequest {
+  from: string;
+  until: string;
+  date: string;
+}
 
 export interface GetUnmatchedSpeechReportRequest {
   flow: string;
@@ -4052,6 +4103,19 @@ export interface LiveConversation {
   flow: string;
 }
 
+export interface LiveTranscript {
+  state: LiveTranscriptState;
+  problem: string;
+  revision: string;
+  recording_id: number;
+  started_at_ms: number;
+  segments: TranscriptSegment[];
+  categories: string[];
+  has_gaps: boolean;
+}
+
+export type LiveTranscriptState = 'LIVE_TRANSCRIPT_STATE_UNSPECIFIED' | 'LIVE_TRANSCRIPT_STATE_OFF' | 'LIVE_TRANSCRIPT_STATE_LIVE' | 'LIVE_TRANSCRIPT_STATE_DELAYED' | 'LIVE_TRANSCRIPT_STATE_FINISHING' | 'LIVE_TRANSCRIPT_STATE_COMPLETE';
+
 export interface LogInAgent {
   agent: string;
 }
@@ -4149,7 +4213,7 @@ export interface MatchSentencesResponse {
   matches: SentenceMatch[];
 }
 
-export type MeaningStatus = 'MEANING_STATUS_UNSPECIFIED' | 'MEANING_STATUS_USED' | 'MEANING_STATUS_NOT_CONFIGURED' | 'MEANING_STATUS_FAILED' | 'MEANING_STATUS_LOADING';
+export type MeaningStatus = 'MEANING_STATUS_UNSPECIFIED' | 'MEANING_STATUS_USED' | 'MEANING_STATUS_NOT_CONFIGURED' | 'MEANING_STATUS_FAILED' | 'MEANING_STATUS_LOADING' | 'MEANING_STATUS_UNSUPPORTED_LANGUAGE';
 
 export interface MediaQualityRecord {
   call: number | string;
@@ -4602,6 +4666,10 @@ export interface Question {
   speech: boolean;
   slot_type: SlotType;
   dates: DateRange;
+  earliest: string;
+  latest: string;
+  require_year: boolean;
+  day: string;
   choices: SlotChoice[];
   keypad_prompt: string;
   always_confirm: boolean;
@@ -4675,6 +4743,8 @@ export interface Queue {
   screen_pop: string;
   dispositions: string[];
   require_disposition: boolean;
+  disposition_examples: DispositionExamples[];
+  live_transcripts: boolean;
   disable_picking: boolean;
   caller_id: string;
   voicemail_inbox: string;
@@ -4742,6 +4812,7 @@ export interface RecognitionResult {
   digits: string;
   value: string;
   command: SpeechCommand;
+  times: string[];
 }
 
 export interface Record {
@@ -5259,6 +5330,13 @@ export interface ReviewSmsRequest {
   decision: string;
 }
 
+export interface ReviewSummaryRequest {
+  id: number;
+  reason: string;
+  outcome: string;
+  follow_up: string;
+}
+
 export interface RevokePermits {
   campaign: string;
   numbers: string[];
@@ -5350,6 +5428,8 @@ export interface SavedReply {
   text: string;
   shortcut: string;
   queues: string[];
+  questions: string[];
+  link: string;
 }
 
 export interface SavedReplyInfo {
@@ -5358,6 +5438,7 @@ export interface SavedReplyInfo {
   text: string;
   queues: string[];
   shortcut: string;
+  link: string;
 }
 
 export interface SavedReport {
@@ -6039,7 +6120,7 @@ export interface Speech {
   parts: SpeechPart[];
 }
 
-export type SpeechCommand = 'SPEECH_COMMAND_UNSPECIFIED' | 'SPEECH_COMMAND_AGENT' | 'SPEECH_COMMAND_REPEAT';
+export type SpeechCommand = 'SPEECH_COMMAND_UNSPECIFIED' | 'SPEECH_COMMAND_AGENT' | 'SPEECH_COMMAND_REPEAT' | 'SPEECH_COMMAND_WAIT';
 
 export interface SpeechGrammar {
   language: string;
@@ -6056,6 +6137,8 @@ export interface SpeechGrammar {
   country: string;
   accepts_commands: boolean;
   offered_answer: string;
+  accepts_wait: boolean;
+  requires_year: boolean;
 }
 
 export interface SpeechIntent {
@@ -6284,6 +6367,49 @@ export interface SubmitEvaluationRequest {
   id: number;
   base_version: number;
   by: string;
+}
+
+export interface SuggestSummaryRequest {
+  call_id: number | string;
+  conversation_id: number | string;
+  is_handover: boolean;
+  queue: string;
+}
+
+export interface SuggestedReplies {
+  replies: SavedReplyInfo[];
+  problem: string;
+  is_configured: boolean;
+}
+
+export interface SuggestedSummary {
+  summary?: ContactSummary;
+  problem: string;
+}
+
+export interface SuggestionReport {
+  rows: SuggestionReportRow[];
+}
+
+export interface SuggestionReportRow {
+  queue: string;
+  summaries: number;
+  accepted: number;
+  edited: number;
+  dismissed: number;
+  dispositions: number;
+  dispositions_chosen: number;
+}
+
+export interface SummaryList {
+  summaries: ContactSummary[];
+}
+
+export type SummaryState = 'SUMMARY_STATE_UNSPECIFIED' | 'SUMMARY_STATE_SUGGESTED' | 'SUMMARY_STATE_ACCEPTED' | 'SUMMARY_STATE_EDITED' | 'SUMMARY_STATE_DISMISSED';
+
+export interface SummaryStatement {
+  text: string;
+  citations: number[];
 }
 
 export interface SurveyAnswer {

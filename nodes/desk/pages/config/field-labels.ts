@@ -515,6 +515,13 @@ export const FIELD_LABELS: Record<string, Translations> = {
     'Оставлять номера телефонов в расшифровках',
     'Conservar los números de teléfono en las transcripciones',
   ],
+  live_transcripts: ['Live transcripts', 'Live-Transkripte', 'Расшифровка в реальном времени', 'Transcripciones en vivo'],
+  summaries: ['Suggest summaries', 'Zusammenfassungen vorschlagen', 'Предлагать сводки', 'Sugerir resúmenes'],
+  disposition_examples: ['Examples of dispositions', 'Beispiele für Ergebniscodes', 'Примеры для результатов', 'Ejemplos de tipificaciones'],
+  'disposition-examples.examples': ['Example requests', 'Beispielanfragen', 'Примеры обращений', 'Solicitudes de ejemplo'],
+  'category.alert': ['Alert supervisors during the call', 'Supervisoren während des Anrufs alarmieren', 'Оповещать супервизоров во время звонка', 'Avisar a los supervisores durante la llamada'],
+  'savedreply.questions': ['Example questions', 'Beispielfragen', 'Примеры вопросов', 'Preguntas de ejemplo'],
+  'savedreply.link': ['Link', 'Link', 'Ссылка', 'Enlace'],
   transcripts_keep_order_numbers: [
     'Keep order numbers in transcripts',
     'Bestellnummern in Transkripten behalten',

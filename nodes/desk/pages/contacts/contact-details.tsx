@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ApiError, can, decimalCallId, rpc } from '../api/client.ts';
 import type { CallExplanation, ContactDisposition, ContactRecord, Session } from '../api/types.ts';
+import { ConfirmedSummaries } from '../assist/summary-views.tsx';
 import { channelLabels } from '../conversations/channels.tsx';
 import { conversationRoute } from '../conversations/conversation-id.ts';
 import { labelOf } from '../i18n.ts';
@@ -116,6 +117,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
         </section>
         <ConversationCard contact={contact} />
         <Dispositions contact={contact} />
+        <ConfirmedSummaries contact={contact} />
         {answers.length > 0 && <section class="card" aria-label={t.scriptAnswers}><h2>{t.scriptAnswers}</h2><Details rows={answers} /></section>}
         <ContactMessages contact={contact} onChanged={onChanged} />
         {variables.length > 0 && <section class="card" aria-label={t.variables}><h2>{t.variables}</h2><Details rows={variables} /></section>}
@@ -155,6 +157,7 @@ function TextContact({ contact }: { contact: ContactRecord }): VNode {
           ]} />
         </section>
         <Dispositions contact={contact} />
+        <ConfirmedSummaries contact={contact} />
       </div>
     </div>
   );

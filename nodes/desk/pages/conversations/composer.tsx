@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { rpc } from '../api/client.ts';
 import type { Channel, SavedReplyInfo } from '../api/types.ts';
+import { SuggestedReplies } from '../assist/suggested-replies.tsx';
 import { Button } from '../ui/button.tsx';
 import { Combobox } from '../ui/combobox.tsx';
 import { searchRows } from '../ui/data-table.tsx';
@@ -33,11 +34,13 @@ interface ComposerProps {
   canReply: boolean;
   /** For a reply from a mailbox, its recipients until the user changes them. */
   replyToAll?: Recipients;
+  /** The number of the customer's latest message, if replies to it may be suggested. */
+  request?: number;
   /** Prepares the conversation for a reply. If it fails, the reply stays in the composer. */
   beforeReply?: () => Promise<true>;
 }
 
-export function Composer({ conversation, channel, queue, canReply, replyToAll, beforeReply }: ComposerProps): VNode {
+export function Composer({ conversation, channel, queue, canReply, replyToAll, request, beforeReply }: ComposerProps): VNode {
   const workspace = useWorkspace();
   const { drafts, outbox } = workspace;
   const draft = drafts.get(conversation);
@@ -119,6 +122,7 @@ export function Composer({ conversation, channel, queue, canReply, replyToAll, b
         <Button icon="lock" aria-pressed={isNote} onClick={() => switchTo(true)}>{t.internalNote}</Button>
         {!isNote && savedReplies.length > 0 && <SavedReplies all={savedReplies} onChoose={insert} />}
       </div>
+      {!isNote && savedReplies.length > 0 && <SuggestedReplies source={{ conversation_id: conversation }} request={request} onInsert={insert} />}
       {recipients && (
         <div class="conversation-recipients">
           {(['to', 'cc'] as const).map((list) => (

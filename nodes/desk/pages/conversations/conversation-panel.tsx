@@ -2,6 +2,8 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { can } from '../api/client.ts';
+import { hasAgentAssist } from '../api/cluster-version.ts';
+import { HandoverSummary } from '../assist/summary-views.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { errorMessage } from '../ui/errors.tsx';
@@ -48,6 +50,8 @@ export function ConversationPanel({ id }: { id: string }): VNode {
   const replyToAll = hasMailbox ? defaultRecipients(customer, messages, inboxes.find(({ name }) => name === conversation.inbox)?.addresses ?? []) : undefined;
   const hasVoicemail = messages.some(isVoicemail);
   const canReopen = (!live || state === 'CONVERSATION_STATE_WRAP_UP') && channel !== 'CHANNEL_CHAT' && can(session, 'Conversations/ActOnConversation');
+  const isAssisted = isOwn && hasAgentAssist(session) && can(session, 'Assist/SuggestSummary');
+  const lastRequest = messages.findLast(({ kind }) => kind === 'CONVERSATION_MESSAGE_KIND_CUSTOMER')?.number;
   const typist = view.isCustomerTyping ? customerName(customer) : view.isAgentTyping && !isOwn && names.agent(agent);
   return (
     <div class="conversation-panel">
@@ -65,16 +69,17 @@ export function ConversationPanel({ id }: { id: string }): VNode {
         {canReopen && <TakeButton id={id} action="REOPEN" />}
       </header>
       {warning}
+      {isAssisted && live.transferred_by && <HandoverSummary source={{ conversation_id: id }} />}
       <Transcript conversation={id} customer={customer} messages={messages} isLive
         menu={(message) => <MessageMenu conversation={id} message={message} canForward={Boolean(canWrite) && isOwn && hasMailbox} />}>
         {pending.map((message) => <Pending key={message.id} conversation={id} message={message} />)}
       </Transcript>
       <p class="conversation-typing">{typist && t.isTyping(typist)}</p>
       {canWrite && (
-        <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn && !hasVoicemail} replyToAll={replyToAll}
+        <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn && !hasVoicemail} replyToAll={replyToAll} request={isAssisted ? lastRequest : undefined}
           beforeReply={state === 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER' ? () => actOn(id, 'ACCEPT') : undefined} />
       )}
-      {isOwn && <DispositionForm conversation={live} />}
+      {isOwn && <DispositionForm conversation={live} messages={messages} isAssisted={isAssisted} />}
     </div>
   );
 }

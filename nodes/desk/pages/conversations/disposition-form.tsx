@@ -1,7 +1,8 @@
 // The disposition and the note of one conversation. The agent can set them until its wrap-up ends.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { LiveConversation } from '../api/types.ts';
+import type { ConversationMessage, LiveConversation } from '../api/types.ts';
+import SummaryReview from '../assist/summary-review.tsx';
 import { queueDispositions } from '../dispositions.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
@@ -21,7 +22,7 @@ interface Values {
   note: string;
 }
 
-export function DispositionForm({ conversation }: { conversation: LiveConversation }): VNode {
+export function DispositionForm({ conversation, messages, isAssisted }: { conversation: LiveConversation, messages: readonly ConversationMessage[], isAssisted: boolean }): VNode {
   const [{ session }, id] = [useApp(), String(conversation.id)];
   const [edited, setEdited] = useState<Values>();
   const { disposition, note } = edited ?? { disposition: conversation.disposition, note: conversation.disposition_note };
@@ -49,6 +50,7 @@ export function DispositionForm({ conversation }: { conversation: LiveConversati
   const isWrapUp = conversation.state === 'CONVERSATION_STATE_WRAP_UP';
   const details = useRef<HTMLDetailsElement>(null);
   useLayoutEffect(() => { if (isWrapUp && details.current) details.current.open = true; }, [isWrapUp]);
+  const choices = queueDispositions(session, conversation.queue);
   const isMissing = conversation.disposition_required && !disposition;
   return (
     <>
@@ -56,7 +58,7 @@ export function DispositionForm({ conversation }: { conversation: LiveConversati
         <summary>{common.disposition}{disposition && `: ${disposition}`} {isMissing && <span class="badge warning">{t.required}</span>}</summary>
         <div class="stack conversation-disposition">
           <div class="buttons">
-            {queueDispositions(session, conversation.queue).map((choice) => (
+            {choices.map((choice) => (
               <Button key={choice} aria-pressed={choice === disposition} onClick={() => edit({ disposition: choice, note }, 0)}>{choice}</Button>
             ))}
           </div>
@@ -65,6 +67,10 @@ export function DispositionForm({ conversation }: { conversation: LiveConversati
               <textarea {...attributes} rows={2} maxLength={NOTE_LENGTH_MAX} value={note} onBlur={save} onInput={(event) => edit({ disposition, note: event.currentTarget.value }, SAVE_DELAY_MS)} />
             )}
           </Field>
+          {isWrapUp && isAssisted && (
+            <SummaryReview source={{ conversation_id: id }} queue={conversation.queue} messages={messages} choices={choices} disposition={disposition}
+              onChoose={(choice) => edit({ disposition: choice, note }, 0)} />
+          )}
         </div>
       </details>
       {isWrapUp && <Button icon="check" variant="primary" disabled={isMissing} onClick={async () => await save() && withErrorToast(() => actOn(id, 'END_WRAP_UP'))}>{t.finishWrapUp}</Button>}

@@ -42,6 +42,7 @@ export const kindTitles = defineMessages({
   master_key: ['Master key', 'Hauptschlüssel', 'Мастер-ключ', 'Clave maestra'],
   voicemail_store: ['Voicemail store', 'Voicemail-Speicher', 'Хранилище голосовой почты', 'Almacén de mensajes de voz'],
   speech_to_text: ['Speech-to-text engine', 'Spracherkennung', 'Распознавание речи', 'Motor de reconocimiento de voz'],
+  language_model: ['Language model', 'Sprachmodell', 'Языковая модель', 'Modelo de lenguaje'],
   text_to_speech: ['Text-to-speech engine', 'Sprachsynthese', 'Синтез речи', 'Motor de síntesis de voz'],
   smtp: ['SMTP server', 'SMTP-Server', 'SMTP-сервер', 'Servidor SMTP'],
   trunk: ['Trunk', 'Trunk', 'Транк', 'Troncal'],
@@ -84,6 +85,12 @@ export const kindImpacts = defineMessages({
     'Ohne Ersatzdienst verstehen IVR-Abläufe keine Sprache, und Transkripte warten.',
     'Без резервного сервиса IVR не распознаёт речь, а расшифровки ожидают.',
     'Salvo que responda otro motor, los flujos IVR no entienden la voz y las transcripciones esperan.',
+  ],
+  language_model: [
+    'Agents get no summaries, and write their notes themselves. Calls and wrap-up are not delayed.',
+    'Agenten erhalten keine Zusammenfassungen und schreiben ihre Notizen selbst. Anrufe und Nachbearbeitung werden nicht verzögert.',
+    'Операторы не получают сводок и пишут заметки сами. Звонки и постобработка не задерживаются.',
+    'Los agentes no reciben resúmenes y escriben ellos mismos sus notas. Las llamadas y el trabajo posterior no se retrasan.',
   ],
   text_to_speech: [
     'New texts cannot be spoken.',

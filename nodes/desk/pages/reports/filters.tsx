@@ -43,6 +43,7 @@ export interface Filters {
 export const DEFAULT_PERIODS = {
   performance: '4-weeks-to-date', outcomes: '4-weeks-to-date', 'agent-time': 'this-week', overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date',
   agents: 'this-week', counts: 'today', categories: '4-weeks-to-date', 'unmatched-speech': '4-weeks-to-date', 'call-quality': 'this-week',
+  suggestions: '4-weeks-to-date',
 } satisfies Record<string, Preset>;
 
 /** The reports that can count chat, SMS and e-mail. The others are about phone numbers, IVR flows or speech. */

@@ -6,6 +6,7 @@ export const tabTitles = defineMessages({
   agents: ['Agent activity', 'Agentenaktivität', 'Работа операторов', 'Actividad de agentes'],
   counts: ['Dispositions, breaks and IVR', 'Ergebniscodes, Pausen und IVR', 'Результаты, перерывы и IVR', 'Tipificaciones, pausas e IVR'],
   categories: ['Categories', 'Kategorien', 'Категории', 'Categorías'],
+  suggestions: ['Suggestions', 'Vorschläge', 'Подсказки', 'Sugerencias'],
   'unmatched-speech': ['Unmatched speech', 'Nicht zugeordnete Äußerungen', 'Фразы без совпадений', 'Frases no reconocidas'],
   'call-quality': ['Call quality', 'Verbindungsqualität', 'Качество связи', 'Calidad de llamadas'],
   saved: ['Saved', 'Gespeichert', 'Сохранённые', 'Guardados'],
@@ -71,6 +72,12 @@ export const tabPurposes = defineMessages({
     'Wessen Netzwerk ist schlecht, und warum brachen Anrufe ab? Sprachqualität nach Agent und Trunk.',
     'У кого плохая сеть и почему обрывались звонки? Качество связи по операторам и транкам.',
     '¿Quién tiene mala red y por qué se cortaron las llamadas? Calidad del audio por agente y troncal.',
+  ],
+  suggestions: [
+    'How often do agents accept suggested summaries and dispositions?',
+    'Wie oft übernehmen Agenten vorgeschlagene Zusammenfassungen und Ergebnisse?',
+    'Как часто операторы принимают предложенные сводки и результаты?',
+    '¿Con qué frecuencia aceptan los agentes los resúmenes y las tipificaciones sugeridos?',
   ],
   'unmatched-speech': ['What did the IVR not understand?', 'Was hat das IVR nicht verstanden?', 'Что не понял IVR?', '¿Qué no entendió el IVR?'],
 });

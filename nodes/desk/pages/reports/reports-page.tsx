@@ -2,6 +2,7 @@
 import type { ComponentType, VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { can, hasScope } from '../api/client.ts';
+import { hasAgentAssist } from '../api/cluster-version.ts';
 import { canChange } from '../config/permissions.ts';
 import { DemoNotice } from '../contacts/demo-notice.tsx';
 import { useApp } from '../shell/app-context.ts';
@@ -20,13 +21,14 @@ import { SavedReports, saveReport } from './saved-reports.tsx';
 import { canSchedule, scheduleReport } from './schedule-dialog.tsx';
 import { ScheduledReports } from './scheduled-reports.tsx';
 import { CategoryReport, UnmatchedSpeechReport } from './speech-reports.tsx';
+import { SuggestionReport } from './suggestion-report.tsx';
 
 type Tab = keyof typeof PAGES;
 
 /** The presets of the performance report have addresses of their own, and share its tab. */
 const PAGES = {
   performance: Performance, agents: AgentActivityReport, counts: Counts, categories: CategoryReport, 'unmatched-speech': UnmatchedSpeechReport, 'call-quality': CallQuality,
-  saved: SavedReports, scheduled: ScheduledReports,
+  suggestions: SuggestionReport, saved: SavedReports, scheduled: ScheduledReports,
 } satisfies Record<string, ComponentType>;
 
 /** The reports that include the demo's generated calls. */
@@ -44,6 +46,7 @@ export default function ReportsPage(): VNode {
     categories: can(session, 'Transcripts/GetCategoryReport'),
     'unmatched-speech': can(session, 'Transcripts/GetUnmatchedSpeechReport'),
     'call-quality': can(session, 'History/GetCallQualityReport'),
+    suggestions: hasAgentAssist(session) && can(session, 'AssistReports/GetSuggestionReport'),
     // Scheduled reports cover the whole tenant or a whole business unit, so supervisors of teams may not see them.
     scheduled: can(session, 'Admin/ListReports') && !isTeamSupervisor(session),
   };

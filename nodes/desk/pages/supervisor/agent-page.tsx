@@ -1,9 +1,11 @@
 // The page of one agent: state, current calls, queues, skills, today's statistics and recent calls.
 import type { VNode } from 'preact';
 import { can, rpc } from '../api/client.ts';
+import { hasAgentAssist } from '../api/cluster-version.ts';
 import { ALL_QUEUES } from '../api/live-view.ts';
 import { activitySinceMs, worksWithText } from '../api/agent-states.ts';
 import type { AgentAssignments, CallInfo, DeskAgent, Membership, SkillLevel } from '../api/types.ts';
+import CallAssist from '../assist/call-assist.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { useOpenView } from '../shell/live-views.ts';
 import { routeTo } from '../shell/router.ts';
@@ -50,6 +52,8 @@ export function AgentPage({ name }: { name: string }): VNode {
     );
   }
 
+  const mayRead = hasAgentAssist(app.session) && can(app.session, 'Assist/GetLiveTranscript');
+  const recordedCalls = agent.calls.flatMap((id) => page.callsById.get(id) ?? []).filter((call) => mayRead && call.recording_state);
   return (
     <div class="page supervisor-page">
       <header class="page-header">
@@ -62,6 +66,7 @@ export function AgentPage({ name }: { name: string }): VNode {
       <EmergencyCalls agent={name} />
       {can(app.session, 'Admin/GetStats') && <AgentToday agent={name} hasText={worksWithText(agent)} />}
       {agent.calls.length > 0 && <CallTable title={t.currentCalls} scope={{ keys: agent.calls }} filter={NO_FILTER} />}
+      {recordedCalls.map((call) => <CallAssist key={call.call} call={call} isOwn={false} />)}
       {worksWithText(agent) && <ConversationTable agent={name} />}
       <TemporaryChanges agent={name} />
       <div class="supervisor-halves">

@@ -94,8 +94,9 @@ function usePolledEmergencies(isViewFull: boolean): ActiveAlert[] {
   return query.data?.filter(({ metric }) => metric === 'ALERT_METRIC_EMERGENCY_CALL') ?? [];
 }
 
-/** Each emergency call has its own key, so that dismissing one does not hide the agent's next. */
-function alertKey({ metric, emergencyCall }: Breach, subject: string): string {
+/** Each emergency call and each match of categories has its own key, so that dismissing one does not hide the agent's next. */
+function alertKey({ metric, emergencyCall, categoryMatch }: Breach, subject: string): string {
+  if (categoryMatch) return `${metric} ${subject} ${categoryMatch.call} ${categoryMatch.categories.join()}`;
   return emergencyCall ? `${metric} ${subject} ${emergencyCall.call}` : `${metric} ${subject}`;
 }
 

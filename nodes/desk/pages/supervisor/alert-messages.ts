@@ -14,6 +14,7 @@ export const t = defineMessages({
   noAgents: ['no agent is ready', 'kein Agent ist bereit', 'нет готовых операторов', 'ningún agente disponible'],
   emergencyCalls: ['Emergency calls in the last hour', 'Notrufe der letzten Stunde', 'Экстренные вызовы за последний час', 'Llamadas de emergencia de la última hora'],
   emergencyCall: ['emergency call', 'Notruf', 'экстренный вызов', 'llamada de emergencia'],
+  category: ['call in the category', 'Anruf der Kategorie', 'звонок в категории', 'llamada de la categoría'],
   emergencyCallTo: [
     (number: string) => `emergency call to ${number}`,
     (number: string) => `Notruf an ${number}`,
@@ -46,7 +47,8 @@ export const alertTexts = defineMessages({
   break: ['on a break for over # min', 'seit über # min in Pause', 'на перерыве дольше # мин', 'en pausa más de # min'],
 });
 
-export function describeBreach({ metric, threshold, emergencyCall }: Breach): string {
+export function describeBreach({ metric, threshold, emergencyCall, categoryMatch }: Breach): string {
+  if (metric === 'category') return `${t.category} ${categoryMatch?.categories.join(', ') ?? ''}`;
   if (metric === 'emergency') return emergencyCall ? describeEmergencyCall(emergencyCall) : t.emergencyCall;
   return metric === 'ready' && threshold <= 1 ? t.noAgents : alertTexts[metric].replace('#', formatNumber(threshold));
 }

@@ -1,5 +1,5 @@
 // Alert thresholds in the units of the forms, and their conversion from and to the API.
-import type { AlertMetric, AlertSettings, AlertThreshold, EmergencyCall } from '../api/types.ts';
+import type { AlertMetric, AlertSettings, AlertThreshold, CategoryMatch, EmergencyCall } from '../api/types.ts';
 
 /** 0 is normal, 1 is a warning and 2 is critical. */
 export type Severity = 0 | 1 | 2;
@@ -27,13 +27,14 @@ type ApiThresholds = Partial<Record<(typeof API_METRICS)[Metric][1], AlertThresh
 export const ALL_METRICS = Object.keys(API_METRICS) as readonly Metric[];
 export const QUEUE_METRICS: readonly Metric[] = ['waiting', 'longest', 'level', 'ready'];
 
-/** A value that is beyond its threshold, or an emergency call. */
+/** A value that is beyond its threshold, an emergency call, or a call whose live transcript matches a category. */
 export interface Breach {
-  metric: Metric | 'emergency';
+  metric: Metric | 'emergency' | 'category';
   severity: Severity;
-  /** The level that the value has reached. It is 0 for an emergency call, which has no threshold. */
+  /** The level that the value has reached. It is 0 for a call, which has no threshold. */
   threshold: number;
   emergencyCall?: EmergencyCall;
+  categoryMatch?: CategoryMatch;
 }
 
 /** Returns the highest severity among the breaches, or among those of one metric. */
@@ -42,9 +43,10 @@ export function worstSeverity(breaches: readonly Breach[], metric?: Metric): Sev
 }
 
 /** Converts the alerts of a live row. */
-export function breachesOf(row: { alerts: readonly { metric: AlertMetric, severity: string, threshold: number, emergency_call?: EmergencyCall }[] }): Breach[] {
+export function breachesOf(row: { alerts: readonly { metric: AlertMetric, severity: string, threshold: number, emergency_call?: EmergencyCall, category_match?: CategoryMatch }[] }): Breach[] {
   return row.alerts.flatMap((alert): Breach[] => {
     if (alert.metric === 'ALERT_METRIC_EMERGENCY_CALL') return [{ metric: 'emergency', severity: 2, threshold: 0, emergencyCall: alert.emergency_call }];
+    if (alert.metric === 'ALERT_METRIC_CATEGORY') return [{ metric: 'category', severity: 1, threshold: 0, categoryMatch: alert.category_match }];
 
     const metric = ALL_METRICS.find((known) => API_METRICS[known][0] === alert.metric);
     return metric ? [{ metric, severity: alert.severity === 'ALERT_SEVERITY_CRITICAL' ? 2 : 1, threshold: inFormUnits(metric, alert.threshold) }] : [];

@@ -66,6 +66,51 @@ export const QUALITY_HELP: Record<string, TranslationsFromEnglish> = {
     'Номера заказов, счетов и обращений длиной до 13 цифр не скрываются. Изменить может только администратор.',
     'No se ocultan los números de pedido, factura o caso de hasta 13 dígitos. Solo los administradores pueden cambiarlo.',
   ],
+  'centre.live_transcripts': [
+    'Jeder aufgezeichnete Anruf wird schon während des Gesprächs transkribiert.',
+    'Каждый записываемый звонок расшифровывается прямо во время разговора.',
+    'Cada llamada grabada se transcribe mientras está en curso.',
+  ],
+  'queue.live_transcripts': [
+    'Aufgezeichnete Anrufe dieser Warteschlange werden schon während des Gesprächs transkribiert, auch nach einer Weiterleitung.',
+    'Записываемые звонки этой очереди расшифровываются во время разговора, в том числе после перевода.',
+    'Las llamadas grabadas de esta cola se transcriben mientras están en curso, también tras una transferencia.',
+  ],
+  'centre.summaries': [
+    'Ein Sprachmodell erhält den geschwärzten Text und schlägt Agenten eine Zusammenfassung vor. Nur Administratoren können dies ändern.',
+    'Языковая модель получает текст со скрытыми номерами и предлагает оператору сводку. Изменить может только администратор.',
+    'Un modelo de lenguaje recibe el texto con los números ocultos y sugiere un resumen al agente. Solo los administradores pueden cambiarlo.',
+  ],
+  'category.alert': [
+    'Sobald ein Live-Transkript passt, werden die Supervisoren alarmiert.',
+    'Как только расшифровка текущего звонка совпадёт, супервизоры получат оповещение.',
+    'Los supervisores reciben una alerta en cuanto coincide una transcripción en vivo.',
+  ],
+  'queue.disposition_examples': [
+    'Mit Beispielanfragen wird Agenten in der Nachbearbeitung der passende Ergebniscode vorgeschlagen.',
+    'По примерам обращений оператору предлагается подходящий результат во время постобработки.',
+    'Con solicitudes de ejemplo se sugiere al agente la tipificación más cercana al terminar.',
+  ],
+  'disposition-examples.disposition': [
+    'Einer der Ergebniscodes, die die Agenten der Warteschlange wählen können.',
+    'Один из результатов, которые могут выбрать операторы очереди.',
+    'Una de las tipificaciones que pueden elegir los agentes de la cola.',
+  ],
+  'disposition-examples.examples': [
+    'Typische Anfragen in den Worten der Kunden. Etwa 20 sind am besten.',
+    'Типичные обращения словами клиентов. Лучше всего около 20.',
+    'Solicitudes típicas con las palabras de los clientes. Unas 20 dan el mejor resultado.',
+  ],
+  'savedreply.questions': [
+    'Fragen in den Worten der Kunden. Fragt ein Kunde etwas Ähnliches, wird die Antwort vorgeschlagen.',
+    'Вопросы словами клиентов. Когда клиент спрашивает похожее, ответ предлагается оператору.',
+    'Preguntas con las palabras de los clientes. La respuesta se sugiere cuando un cliente pregunta algo parecido.',
+  ],
+  'savedreply.link': [
+    'Eine Seite mit weiteren Informationen, die Agenten aus dem Vorschlag öffnen können.',
+    'Страница с подробностями, которую оператор может открыть из подсказки.',
+    'Una página con más información que los agentes pueden abrir desde la sugerencia.',
+  ],
   'centre.transcription': [
     'Was transkribiert wird, wenn eine Spracherkennung eingerichtet ist. Nur Administratoren können dies ändern.',
     'Что расшифровывается, если настроено распознавание речи. Изменить может только администратор.',
