@@ -38,7 +38,7 @@ for file in "${changed[@]}"; do
         tests/nightly.sh | tests/failed_tests.py | Makefile) checks[python]=1 ;;
         k8s/*.md | tests/README.md | tests/*.sh | tests/sipp/* | tests/load/*.xml | tests/fixtures/*) unchecked+=("$file") ;;
         k8s/* | docs/production.md) checks[python]=1 checks[chart]=1 ;;
-        nodes/whisper/* | tests/clients/* | tests/openapi/* | tests/robot/* | tests/servers/* | tests/speech/*) checks[python]=1 ;;
+        nodes/whisper/* | tests/clients/* | tests/llama/* | tests/openapi/* | tests/robot/* | tests/servers/* | tests/speech/*) checks[python]=1 ;;
         tests/browser/*) checks[javascript]=1 ;;
         nodes/desk/pages/* | nodes/desk/bundle/* | nodes/desk/tools/* | nodes/desk/*.json) checks[javascript]=1 packages[desk]=1 ;;
         proto/cordboard/* | proto/codegen/*) packages[proto]=1 packages[api-types]=1 packages[core-types]=1 checks[javascript]=1 ;;

@@ -49,12 +49,12 @@ with_files_in_memory() (
 )
 
 check_python() {
-    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
-    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
+    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/llama tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
+    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/llama tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s tests/*.py
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" tests/centre/count
     # The Whisper runtime is not installed for these checks.
-    k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" nodes/whisper tests/speech/*.py
+    k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" nodes/whisper tests/llama tests/speech/*.py
     k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" tests/audio_quality
     k8s/python.sh -B -m unittest discover --start-directory nodes/whisper --pattern '*_test.py'
     k8s/python.sh -B tests/speech/word_errors_test.py

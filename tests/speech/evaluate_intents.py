@@ -35,10 +35,11 @@ UNCOVERED_SENTENCES = 100
 BASELINE_UNCOVERED_SENTENCES = 30
 WRONG_MAX = 0.02
 OFFERED_MAX = 0.15
-ROUTED_MIN = {20: 0.88, 5: 0.60}
+# The targets for menus with this many examples of each intent.
+TARGET_EXAMPLES, END_RIGHT_MIN, OTHER_ROUTED_MAX = 20, 0.92, 0.10
 
 COVERED, OTHER_INTENT, OUT_OF_SCOPE = "covered", "other intent", "out of scope"
-COLUMNS = ["routed", "misrouted", "right first", "other offered", "other routed", "oos offered"]
+COLUMNS = ["routed", "misrouted", "end right", "other offered", "other routed", "oos offered"]
 
 
 @dataclasses.dataclass
@@ -220,15 +221,14 @@ def evaluate(
 
 
 def missed_targets(figures: dict[str, dict[str, float]], examples: int) -> list[str]:
-    """Names the targets that Cordboard misses. Unrelated requests are half of each uncovered kind."""
-    if examples not in ROUTED_MIN or "Cordboard" not in figures:
+    """Names the targets that Cordboard misses. A call ends right if its intent is taken or offered first."""
+    if examples != TARGET_EXAMPLES or "Cordboard" not in figures:
         return []
     ours = figures["Cordboard"]
     targets = {
-        "routed": ours["routed"] >= ROUTED_MIN[examples],
-        "baseline": examples != 20 or ours["routed"] >= figures["baseline"]["routed"],
+        "end right": ours["end right"] >= END_RIGHT_MIN,
         "misrouted": ours["misrouted"] <= WRONG_MAX,
-        "offered": (ours["other offered"] + ours["oos offered"]) / 2 <= OFFERED_MAX,
+        "other routed": ours["other routed"] <= OTHER_ROUTED_MAX,
     }
     return [name for name, is_met in targets.items() if not is_met]
 

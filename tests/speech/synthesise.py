@@ -1,7 +1,8 @@
-"""Speaks each sentence of utterances.txt in one of three Piper voices, as a telephone-band WAV file.
+"""Speaks each sentence of a file such as utterances.txt in one of three Piper voices, as a telephone-band WAV file.
 
-The files are cached in the folder that is the only argument. For each sentence, the output has a line with the expected
-queue, the file and the text, separated by tabs.
+The arguments are the folder in which the audio is cached, and the file, whose lines have the form `LABEL: TEXT`.
+For each sentence, the output has a line with the label, the WAV file and the text, separated by tabs. A text of digits
+is not spoken.
 """
 
 import functools
@@ -45,14 +46,14 @@ def main() -> None:
     """Synthesises the missing files and lists all of them."""
     folder = pathlib.Path(sys.argv[1])
     folder.mkdir(parents=True, exist_ok=True)
-    lines = pathlib.Path(__file__).with_name("utterances.txt").read_text(encoding="utf-8").splitlines()
-    for index, line in enumerate(line for line in lines if not line.startswith("#")):
-        queue, text = line.split(": ", 1)
+    lines = (pathlib.Path(__file__).parent / sys.argv[2]).read_text(encoding="utf-8").splitlines()
+    for index, line in enumerate(line for line in lines if line and not line.startswith("#")):
+        label, text = line.split(": ", 1)
         voice, peak = VOICES[index % len(VOICES)], PEAKS[index % len(PEAKS)]
         path = folder / f"{hashlib.sha256(f'{voice} {peak} {text}'.encode()).hexdigest()[:16]}.wav"
-        if not path.exists():
+        if not path.exists() and not text.replace(" ", "").isdigit():
             synthesise(text, voice, peak, path)
-        print(queue, path, text, sep="\t")
+        print(label, path, text, sep="\t")
 
 
 if __name__ == "__main__":

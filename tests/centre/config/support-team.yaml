@@ -10,3 +10,5 @@
 { kind: Agent, name: ugo, queues: [cases], start: not-ready }
 ---
 { kind: Agent, name: vera, queues: [cases], start: not-ready }
+---
+{ kind: SavedReply, name: refunds, text: Refunds take five days., questions: [I want a refund] }

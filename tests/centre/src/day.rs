@@ -44,6 +44,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
         if options.has_old_system() {
             people::work_in_the_field(stage, &installation.site)?;
             scope.spawn(|| people::advise(stage));
+            scope.spawn(|| people::read_along(stage));
             for list in 0..people::CASES.len() {
                 scope.spawn(move || people::work_cases(stage, list));
             }
@@ -63,6 +64,7 @@ pub(crate) fn play(options: &Options, plan: &Plan, ledger: &Ledger) -> anyhow::R
     audit::review_security(&installation, ledger);
     if options.former.is_none() {
         people::review_cases(stage);
+        people::review_transcripts(&installation, stage);
         audit::review_units(&installation, options, &stage.api, ledger);
         ledger.write_failure(OPERATOR, figures::copy(&installation, &stage.api, ledger));
         planner::review(&installation, ledger);

@@ -12,6 +12,7 @@ mod messages;
 mod old_system;
 mod real_phone;
 mod support_team;
+mod transcript_reader;
 
 use std::{
     net::{Ipv4Addr, SocketAddr, UdpSocket},
@@ -41,6 +42,7 @@ pub(crate) use self::{
     old_system::hand_over,
     real_phone::work_at_home,
     support_team::{CASES, VANISHING_AGENT, review_cases, work_cases},
+    transcript_reader::{read_along, review_transcripts, start_engine},
 };
 use crate::{
     installation::{CUSTOMERS_PORT, GATEWAYS, Installation, Services, WEB_PORT},

@@ -161,6 +161,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
         scenario("recorded-call", &recorded_call_benchmark::cpu)?;
     }
     scenario("recorded-objects", &recorded_call_benchmark::objects)?;
+    scenario("live-transcripts", &recorded_call_benchmark::live_transcripts::run)?;
     scenario("fairness", &fairness_benchmark::run)?;
     scenario("queue", &queue_benchmark::queue)?;
     scenario("music", &queue_benchmark::music)?;

@@ -41,7 +41,7 @@ impl Samples {
     pub(super) fn take(&self) -> Value {
         let values = std::mem::take(&mut *lock(&self.0));
         let at = |percent| (!values.is_empty()).then(|| round(percentile(&values, percent) / 1e3));
-        json!({ "p50": at(50.0), "p99": at(99.0), "max": at(100.0), "samples": values.len() })
+        json!({ "p50": at(50.0), "p95": at(95.0), "p99": at(99.0), "max": at(100.0), "samples": values.len() })
     }
 }
 

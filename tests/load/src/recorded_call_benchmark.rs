@@ -2,6 +2,7 @@
 //! compared with an earlier release, and the requests to the recording store.
 
 mod counting_proxy;
+pub(super) mod live_transcripts;
 mod recording_cluster;
 
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! A stand-in speech-to-text (STT) engine for `POST /v1/audio/transcriptions`. It records each
 //! request and sends the replies and faults that the test has scripted. It also serves
-//! `POST /v1/embeddings` with a model that the test provides.
+//! `POST /v1/embeddings` and `POST /v1/chat/completions` with models that the test provides.
 
 use std::{
     collections::BTreeMap,
@@ -17,6 +17,7 @@ use crate::condition_polling::DEFAULT_TIMEOUT;
 
 const PATH: &str = "/v1/audio/transcriptions";
 const EMBEDDINGS_PATH: &str = "/v1/embeddings";
+const CHAT_PATH: &str = "/v1/chat/completions";
 /// The length of the text in [`SttReply::Oversized`].
 const OVERSIZED_BYTES: usize = 32 << 20;
 
@@ -66,6 +67,8 @@ struct ServerState {
     script: Script,
     embeddings_model: Option<EmbeddingsModel>,
     requests: Vec<SttRequest>,
+    chat_reply: SttReply,
+    chat_requests: Vec<Value>,
 }
 
 /// A stand-in engine on loopback, which stops on drop. It serves requests concurrently.
@@ -144,7 +147,7 @@ impl SttServer {
         format!("http://{}{PATH}", self.address)
     }
 
-    /// Returns the value for `--stt-embeddings-url`.
+    /// Returns the value for `--stt-embeddings-url` and `--llm-url`.
     #[must_use]
     pub fn embeddings_url(&self) -> String {
         format!("http://{}", self.address)
@@ -153,6 +156,17 @@ impl SttServer {
     /// Answers requests for embeddings with this model, or without one with status 500.
     pub fn embed_with(&self, model: Option<EmbeddingsModel>) {
         lock(&self.state).embeddings_model = model;
+    }
+
+    /// Answers all further requests for a chat completion with this reply.
+    pub fn reply_to_chat(&self, reply: SttReply) {
+        lock(&self.state).chat_reply = reply;
+    }
+
+    /// Returns the bodies of the requests for a chat completion.
+    #[must_use]
+    pub fn chat_requests(&self) -> Vec<Value> {
+        lock(&self.state).chat_requests.clone()
     }
 
     /// Answers all further requests with this reply.
@@ -203,14 +217,20 @@ pub fn parse_wav(wav: &[u8]) -> anyhow::Result<(u32, Vec<i16>)> {
     let format = format.context("the audio is not a WAV file")?;
     ensure!(format[..4] == [1, 0, 1, 0] && format[14] == 16, "the audio is not 16-bit mono PCM");
     let data = find(wav, b"data").and_then(|at| wav.get(at + 8..));
-    let pairs = data.context("the WAV file has no samples")?.chunks_exact(2);
-    let samples = pairs.map(|pair| i16::from_le_bytes([pair[0], pair[1]])).collect();
+    let (pairs, _) = data.context("the WAV file has no samples")?.as_chunks();
+    let samples = pairs.iter().copied().map(i16::from_le_bytes).collect();
     Ok((u32::from_le_bytes(format[4..8].try_into()?), samples))
 }
 
 fn initial_state() -> Arc<Mutex<ServerState>> {
     let script: Script = Arc::new(|_| SttReply::text(""));
-    Arc::new(Mutex::new(ServerState { script, embeddings_model: None, requests: Vec::new() }))
+    Arc::new(Mutex::new(ServerState {
+        script,
+        embeddings_model: None,
+        requests: Vec::new(),
+        chat_reply: SttReply::Status(404),
+        chat_requests: Vec::new(),
+    }))
 }
 
 fn serve(listener: &TcpListener, state: &Weak<Mutex<ServerState>>) {
@@ -236,6 +256,9 @@ fn answer(mut stream: TcpStream, state: &Weak<Mutex<ServerState>>) -> anyhow::Re
         let model = lock(&state).embeddings_model;
         drop(state);
         model.map_or(Ok(SttReply::Status(500)), |model| embed(model, &body))?
+    } else if path == CHAT_PATH {
+        lock(&state).chat_requests.push(serde_json::from_slice(&body)?);
+        lock(&state).chat_reply.clone()
     } else {
         ensure!(path == PATH, "unexpected request for {path}");
         let request = parse_form(content_type, body, received)?;

@@ -76,6 +76,11 @@ impl Cluster {
             } else {
                 machine.environment.clone_from(&store);
             }
+            if role == AccessRole::Worker && options.former.is_none() {
+                let url = services.engine.embeddings_url().replace("127.0.0.1", SERVICES_HOST);
+                let flags = ["stt-url", "stt-embeddings-url"].map(|name| format!("--{name}={url}"));
+                machine.arguments.extend(flags);
+            }
             site.start(id)?;
         }
 

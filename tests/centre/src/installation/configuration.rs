@@ -144,6 +144,7 @@ pub(crate) fn set_retention(cluster: &Cluster, extra_days: u32) -> anyhow::Resul
     });
     if cluster.is_current {
         centre["media_timeout_seconds"] = json!(15);
+        centre["live_transcripts"] = json!(true);
         centre["login_policy"] = json!({ "idle_timeout_minutes": 5 });
         centre["audit_retention_days"] = json!(30 + extra_days);
     }

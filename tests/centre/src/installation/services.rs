@@ -1,15 +1,18 @@
-//! DNS, and the services that a centre rents: the S3 store, the SMS carrier and the mail servers.
+//! DNS, and the services that a centre rents: the S3 store, the SMS carrier, the mail servers and a speech engine.
 
 use std::{fs, net::ToSocketAddrs as _};
 
 use tests::{
     fault_injection::test_network::run,
     port_reservation::ReservedPortRange,
-    servers::{mail_servers::MailServers, s3_server::S3Server, sms_carrier::SmsCarrier},
+    servers::{
+        mail_servers::MailServers, s3_server::S3Server, sms_carrier::SmsCarrier,
+        stt_server::SttServer,
+    },
 };
 
 use super::{OTHER_MACHINES, PROCESSES, Site, retry, run_line};
-use crate::sandbox::SCRATCH;
+use crate::{people, sandbox::SCRATCH};
 
 /// The name under which the machines reach every server on the sandbox's own loopback interface.
 pub(super) const SERVICES_HOST: &str = "services.centre.test";
@@ -18,6 +21,7 @@ pub(crate) struct Services {
     pub(super) s3: S3Server,
     pub(crate) sms: SmsCarrier,
     pub(crate) mail: MailServers,
+    pub(crate) engine: SttServer,
     _ports: ReservedPortRange,
 }
 
@@ -38,6 +42,7 @@ impl Services {
             s3: S3Server::start(&ports)?,
             sms: SmsCarrier::start()?,
             mail: MailServers::start_as(SERVICES_HOST, &ports, true)?,
+            engine: people::start_engine()?,
             _ports: ports,
         })
     }

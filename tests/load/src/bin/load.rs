@@ -50,6 +50,7 @@ Scenarios:
   answer      Time from the answer of a campaign's contact until the contact hears the agent
   recorded-call     CPU of all processes for one recorded call and its playback, compared with --previous
   recorded-objects  Objects that recorded calls write, read, list and delete in an S3 bucket
+  live-transcripts  The delay and the CPU time of live transcripts for 200 calls, with an instant engine
   fairness    A quiet tenant's latency alone and while another tenant abuses each shared resource
   queue       Time until a free agent rings, queue order and memory per queued call
   music       Memory per queued call with music on hold

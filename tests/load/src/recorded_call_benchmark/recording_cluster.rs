@@ -27,7 +27,7 @@ const PLAYBACKS_PER_SESSION: usize = 40;
 pub(super) struct RecordingCluster {
     phones: Arc<CentrePhones>,
     database: SqlSession,
-    desk: DeskClient,
+    pub(super) desk: DeskClient,
     pub(super) meter: RoleMeter,
     cluster: LoadTestCluster,
     postgres: PostgresServer,
@@ -77,12 +77,8 @@ impl RecordingCluster {
         })
     }
 
-    /// Makes concurrent calls, and returns their recordings when all are ready.
-    pub(super) async fn record(
-        &mut self,
-        calls: u32,
-        talk_time: Duration,
-    ) -> anyhow::Result<Vec<Recording>> {
+    /// Makes concurrent calls, and returns when all have ended.
+    pub(super) async fn talk(&self, calls: u32, talk_time: Duration) -> anyhow::Result<()> {
         let (gateway, number) = (self.cluster.sip, QUEUE_DID.to_owned());
         let plan = CallPlan { gateway, number, ring_time: Duration::ZERO, has_audio: true };
         let talks = (0..calls).map(async |index| {
@@ -90,7 +86,22 @@ impl RecordingCluster {
             let call = self.phones.connect(&plan).await?;
             call.talk_until(sleep(talk_time)).await
         });
-        try_join_all(talks).await?;
+        try_join_all(talks).await.map(drop)
+    }
+
+    /// Returns the IDs of the calls that have a recording.
+    pub(super) async fn recorded_calls(&self) -> anyhow::Result<Vec<u64>> {
+        let rows = self.postgres.connect()?.query("SELECT call_id FROM recordings").await?;
+        rows.iter().map(|[id]| Ok(u64::from_str_radix(id, 16)?)).collect()
+    }
+
+    /// Makes concurrent calls, and returns their recordings when all are ready.
+    pub(super) async fn record(
+        &mut self,
+        calls: u32,
+        talk_time: Duration,
+    ) -> anyhow::Result<Vec<Recording>> {
+        self.talk(calls, talk_time).await?;
 
         let expected = self.recorded + u64::from(calls);
         let is_ready = async || {

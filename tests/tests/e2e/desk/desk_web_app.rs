@@ -4,6 +4,7 @@
 mod accounts;
 mod admin;
 mod agent;
+mod agent_assist;
 mod alerts;
 mod api_reference;
 mod business_units;

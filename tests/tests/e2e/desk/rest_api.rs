@@ -151,13 +151,14 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     set_up_sso(&centre)?;
     schedule_tenant_deletion(&centre.api)?;
 
-    // These need a mail server or an OIDC provider.
+    // These need a mail server, an OIDC provider or a language model.
     let untested = centre.api.untested();
     let needs_server = [
         "change_conversation_customer",
         "invite_user",
         "resend_scheduled_report",
         "resend_voicemail_email",
+        "review_summary",
         "test_sso",
     ];
     ensure!(untested.iter().all(|id| needs_server.contains(id)), "also test {untested:?}");
@@ -532,6 +533,12 @@ fn read_transcripts(api: &CheckedClient, call: &str, recording: &str) -> anyhow:
     api.check("GET /transcripts?query=refund", "/transcripts", json!([]))?;
     api.expect(400, "GET /transcripts?query=%22cancel")?;
     api.check(&format!("GET /reports/categories?{SINCE}"), "/total/share", 1.0)?;
+    api.check(&format!("GET /calls/{call}/live-transcript"), "/state", "off")?;
+    api.check(&format!("GET /suggested-replies?call_id={call}"), "/is_configured", false)?;
+    api.check(&format!("GET /summaries?call_id={call}"), "/summaries", json!([]))?;
+    api.expect(200, &format!("POST /summaries {}", json!({ "call_id": call })))?;
+    api.expect(403, "PUT /summaries/0000000000000001 {}")?;
+    api.check("GET /reports/suggestions", "/rows", json!([]))?;
     api.check("GET /reports/unmatched-speech", "/rows", json!([])).map(drop)
 }
 

@@ -6,6 +6,7 @@
 //! tones, so the caller hears where the call is. Each caller has one attempt.
 
 mod delay;
+mod payments;
 
 use std::{
     fs,
@@ -93,7 +94,7 @@ struct Totals {
 #[test]
 #[ignore = "downloads Whisper and Piper voices, and takes a quarter of an hour"]
 fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
-    let utterances = synthesise_utterances()?;
+    let utterances = synthesise("utterances.txt")?;
     let (_whisper, whisper_address) = Whisper::start()?;
     let (proxy, (exchanges, exchanged)) = (SttServer::start()?, mpsc::channel());
     proxy.reply_with(move |request| {
@@ -276,10 +277,10 @@ fn documents() -> String {
 }
 
 /// Returns the output of `synthesise.py`, which caches the audio in the target folder.
-fn synthesise_utterances() -> anyhow::Result<String> {
+fn synthesise(file: &str) -> anyhow::Result<String> {
     let mut python = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/python.sh"));
     let cache = concat!(env!("CARGO_TARGET_TMPDIR"), "/../speech-utterances");
-    let output = python.args(["speech", "synthesise.py", cache]).output()?;
+    let output = python.args(["speech", "synthesise.py", cache, file]).output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
 }

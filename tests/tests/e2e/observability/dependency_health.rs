@@ -123,6 +123,7 @@ outage_tests! {
     stopped_voicemail_store_is_named_and_alerts_in_time: "voicemail_store", "CordboardVoicemailStoreFailing";
     stopped_speech_to_text_is_named_and_alerts_in_time: "speech_to_text", "CordboardSpeechToTextFailing";
     stopped_text_to_speech_is_named_and_alerts_in_time: "text_to_speech", "CordboardTextToSpeechFailing";
+    stopped_language_model_is_named_and_alerts_in_time: "language_model", "CordboardLanguageModelFailing";
     stopped_smtp_is_named_and_alerts_in_time: "smtp", "CordboardSmtpFailing";
     stopped_trunk_is_named_and_alerts_in_time: "trunk", "CordboardTrunkFailing";
     stopped_sms_provider_is_named_and_alerts_in_time: "sms_provider", "CordboardSmsProviderFailing";

@@ -1,5 +1,6 @@
 //! Tests call recordings, their transcripts and their quality evaluations.
 
+pub(crate) mod agent_assist;
 mod quality_evaluation;
 pub(crate) mod recording_audio;
 mod recording_formats;

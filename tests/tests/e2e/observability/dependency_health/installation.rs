@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use tests::{
     audio::test_tones::{self, G711Law},
     condition_polling::{hold_for, wait_for},
-    fixtures::speech_fixture::synthesise,
+    fixtures::{conversation_fixture::ConversationFixture, speech_fixture::synthesise},
     http_client,
     phones::{sip_test_phone::TestCallState, test_caller::TestCaller},
     port_reservation::ReservedPortRange,
@@ -26,7 +26,7 @@ use tests::{
 
 /// The words in capitals stand for the addresses of the test's servers.
 const CONFIG: &str = "\
---- { kind: Centre, name: main, country: DE, egress_allow: [127.0.0.1], sso: { issuer: 'http://IDP', client: cordboard } }
+--- { kind: Centre, name: main, country: DE, summaries: true, egress_allow: [127.0.0.1], sso: { issuer: 'http://IDP', client: cordboard } }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], options_seconds: 5, hosts: [{ host: 127.0.0.1, port: CARRIER }] }
 --- { kind: Prompt, name: question, file: question.wav }
 --- { kind: Queue, name: support, mail_to: [lead@example.com] }
@@ -37,6 +37,8 @@ const CONFIG: &str = "\
 --- { kind: Number, name: '5011', route: { flow: speech } }
 --- { kind: Number, name: '5012', route: { flow: mailbox } }
 --- { kind: Number, name: '5013', recording: always, route: { flow: speech } }
+--- { kind: Queue, name: tickets, channel: chat }
+--- { kind: Inbox, name: tickets, type: api, route: { queue: tickets } }
 --- { kind: SmsProvider, name: carrier, sender: '+4930555000', http: { url: 'http://SMSC/send?to={to}&text={text}' } }
 --- { kind: Webhook, name: archive, url: 'http://RECEIVER/', secret: signing, events: [call.ended] }
 ";
@@ -59,6 +61,7 @@ pub(super) struct Installation {
     sms_provider: StoppableServer,
     stt: StoppableServer,
     tts: StoppableServer,
+    language_model: StoppableServer,
     _smtp: SmtpTestServer,
     /// The servers of an e-mail inbox, once a test has needed them.
     mail: Option<MailServers>,
@@ -79,6 +82,8 @@ impl Installation {
         let json_server = |body: Value| StoppableServer::http(|_| body.to_string().into_bytes());
         let stt = json_server(json!({ "text": "my invoice" }))?;
         let tts = StoppableServer::http(|_| speech)?;
+        let language_model =
+            json_server(json!({ "choices": [{ "message": { "content": "{}" } }] }))?;
 
         let smtp = SmtpTestServer::start()?;
         let mut node_flags = smtp.node_flags();
@@ -93,6 +98,7 @@ impl Installation {
         fs::create_dir(&voicemail)?;
         node_flags.push(format!("--voicemail-store=file://{}", voicemail.display()));
         node_flags.push(format!("--tts-url=http://{}", tts.address));
+        node_flags.push(format!("--llm-url=http://{}", language_model.address));
 
         let dev_flags = vec![
             format!("--stt-url=http://{}", stt.address),
@@ -123,6 +129,7 @@ impl Installation {
             database,
             stt,
             tts,
+            language_model,
             _smtp: smtp,
             mail: None,
             files,
@@ -189,6 +196,7 @@ impl Installation {
             "smtp" => swap(&self.files.path().join("smtp-password"), "expired", is_working)?,
             "speech_to_text" => self.stt.respond_with(status),
             "text_to_speech" => self.tts.respond_with(status),
+            "language_model" => self.language_model.respond_with(status),
             // A SIP request to a silent host fails only after 32 seconds.
             "trunk" => self.carrier.respond_with(if is_working { 200 } else { 503 }),
             "sms_provider" => self.sms_provider.respond_with(status),
@@ -239,6 +247,13 @@ impl Installation {
                 let number = self.prompts_created;
                 self.cluster
                     .apply(&format!("{{ kind: Prompt, name: p{number}, text: Text {number} }}"))?;
+            }
+            "language_model" => {
+                let api = ConversationFixture::connect(&*self.cluster)?.api;
+                let id = api.post_message("tickets", "kim", "m1", "Where is my parcel?")?;
+                self.cluster.query_until(&["conversation", "list"], |open| open[0]["id"] == id)?;
+                api.post("/summaries", &json!({ "conversation_id": id, "is_handover": true }))?;
+                self.cluster.query(&["token", "revoke", "test"])?;
             }
             "sms_provider" => _ = self.cordctl(&["sms", "send", "+4915112340001", "Hello"])?,
             "lookup" | "webhook" => self.call("5010", |_, _| {

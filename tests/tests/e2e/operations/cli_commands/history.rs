@@ -68,6 +68,7 @@ fn read_transcripts(cli: &Cli, call: &str, recording: &str) -> anyhow::Result<()
         &format!("transcript search --call {call}"),
         json!([{ "recording_id": recording }]),
     )?;
+    cli.expect(&format!("transcript live {call}"), json!({ "state": "off" }))?;
     ensure!(cli.run("transcript search refund")? == json!([]));
     ensure!(cli.run("contact list --category churn")? == json!([]));
     cli.expect("transcript categories --from=-1h", json!({ "total": { "share": 1.0 } }))?;

@@ -47,6 +47,8 @@ const SERVICES: &[&str] = &[
     "Admin",
     "Agents",
     "Alerts",
+    "Assist",
+    "AssistReports",
     "Switches",
     "AuditLog",
     "Calls",

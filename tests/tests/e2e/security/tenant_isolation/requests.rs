@@ -296,6 +296,13 @@ pub(super) fn conversation_cases(
         ("Conversations/ListCustomerContacts", json!({ "conversation_id": id })),
         ("Conversations/ListCustomerContacts", json!({ "call_id": call })),
         ("Conversations/ListSavedReplies", json!({})),
+        ("Assist/GetLiveTranscript", json!({ "call_id": call })),
+        ("Assist/ListSuggestedReplies", json!({ "conversation_id": id })),
+        ("Assist/SuggestSummary", json!({ "conversation_id": id, "is_handover": true })),
+        ("Assist/ReviewSummary", json!({ "id": id, "reason": "mine" })),
+        ("Assist/ListSummaries", json!({ "conversation_id": id })),
+        ("Assist/ListSummaries", json!({ "call_id": call })),
+        ("AssistReports/GetSuggestionReport", json!({})),
         (
             "Conversations/StartConversation",
             json!({ "inbox": "zebra-inbox", "to": "zebra2", "id": "3", "text": "a" }),
