@@ -644,6 +644,16 @@ tests:
       - { alertname: CordboardTextToSpeechFailing, eval_time: 6m }
   - interval: 15s
     input_series:
+      - { series: 'cordboard_node_dependency_up{kind="language_model",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardLanguageModelFailing, eval_time: 2m }
+      - alertname: CordboardLanguageModelFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The language model one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardlanguagemodelfailing" } }
+      - { alertname: CordboardLanguageModelFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
       - { series: 'cordboard_node_dependency_up{kind="smtp",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
     alert_rule_test:
       - { alertname: CordboardSmtpFailing, eval_time: 2m }

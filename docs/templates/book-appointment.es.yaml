@@ -21,7 +21,6 @@ steps:
   - ask: book-appointment-ask-time
     keep: time
     type: time
-    day: day
     keypad-prompt: book-appointment-time-keys
     otherwise: { jump: agent }
   - http-lookup: https://calendar.example.com/appointments

@@ -348,13 +348,21 @@ stt:
     model: ""
     apiKeySecret: { name: "", key: api-key }
     apiKeyHeader: ""
-  # An OpenAI-compatible embeddings service, which matches what callers say with intents by meaning.
+  # An OpenAI-compatible embeddings service, which matches what callers say with intents by meaning, and finds the
+  # saved replies and dispositions that agents are suggested.
   embeddings:
     url: ""
     # Defaults to text-embedding-3-small.
     model: ""
     apiKeySecret: { name: "", key: api-key }
     apiKeyHeader: ""
+
+# OpenAI-compatible chat service, which writes summaries for agents; see docs/agent-assist.md.
+llm:
+  url: ""
+  model: ""
+  apiKeySecret: { name: "", key: api-key }
+  apiKeyHeader: ""
 
 # The local speech engine, instead of stt.url; see docs/local-speech-engine.md. It also speaks text prompts, unless tts.url
 # is set. `make push` builds and pushes its image.

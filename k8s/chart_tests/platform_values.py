@@ -57,6 +57,7 @@ EVERYTHING: Values = {
         "fallback": {"url": "http://second", **AZURE_KEY},
         "embeddings": {"url": "http://embeddings", **AZURE_KEY},
     },
+    "llm": {"url": "http://llm", "model": "small", **AZURE_KEY},
     "monitoring": {
         "operator": True,
         "dashboards": True,
@@ -153,6 +154,10 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         "--stt-embeddings-url=http://embeddings",
         "--stt-embeddings-key-file=/stt-embeddings-key/value",
         "--stt-embeddings-key-header=api-key",
+        "--llm-url=http://llm",
+        "--llm-model=small",
+        "--llm-key-file=/llm-key/value",
+        "--llm-key-header=api-key",
     }
     sources = {f"--file=/configuration/{path}" for path in ("values", "configmaps/centre", "secrets/centre")}
     expected = {
@@ -170,7 +175,7 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
     # The embedded workers, with one value that a flag overrides under its old name.
     embedded = pods(
         render(
-            {key: EVERYTHING[key] for key in ("mail", "tts", "stt")}
+            {key: EVERYTHING[key] for key in ("mail", "tts", "stt", "llm")}
             | {"nodes": {"flags": ["--mail-server=other:25"], "serviceAccount": {"name": "existing"}}}
             | {"image": {"tag": f"9.8.7@{DIGEST}"}, "configuration": {"configMaps": ["centre"], "prune": False}}
         )
@@ -178,7 +183,7 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
     node = embedded["node"]
     yield from file_problems("node", node)
     if service_flags - set(arguments(node)) != {"--smtp-server=smtp:587"}:
-        yield f"an embedded worker must get the mail, TTS and STT values that no flag overrides: {arguments(node)}"
+        yield f"an embedded worker must get the service values that no flag overrides: {arguments(node)}"
     if node["spec"]["serviceAccountName"] != "existing":
         yield "the nodes must use an existing service account"
     if node["metadata"]["labels"]["app.kubernetes.io/version"] != "9.8.7" or DIGEST not in json.dumps(node):

@@ -37,7 +37,7 @@ STATS = [
 HEALTH = Timeline(
     "Speech engines",
     "An engine appears after its first use. `cordctl status` prints the error.",
-    dependency_states("speech_to_text|text_to_speech"),
+    dependency_states("speech_to_text|text_to_speech|language_model"),
 )
 PANELS = [
     Panel(

@@ -641,6 +641,13 @@ groups:
         annotations:
           summary: "The text-to-speech engine{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
           runbook_url: docs/alerts.md#cordboardtexttospeechfailing
+      - alert: CordboardLanguageModelFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="language_model"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The language model{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardlanguagemodelfailing
       - alert: CordboardSmtpFailing
         expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="smtp"}) == 0
         for: 1m

@@ -82,7 +82,7 @@ http://{{ include "cordboard.fullname" . }}-whisper.{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{/*
-JSON list of the Secret files for the `mail`, `tts` and `stt` values, in the format of "cordboard.secretFile". Each is
+JSON list of the Secret files for the `mail`, `tts`, `stt` and `llm` values, in the format of "cordboard.secretFile". Each is
 named after the flag that reads it.
 */}}
 {{- define "cordboard.workers.secretFiles" -}}
@@ -96,6 +96,7 @@ named after the flag that reads it.
   (dict "name" "stt-key" "secret" (.Values.stt).apiKeySecret "defaultKey" "api-key")
   (dict "name" "stt-fallback-key" "secret" ((.Values.stt).fallback).apiKeySecret "defaultKey" "api-key")
   (dict "name" "stt-embeddings-key" "secret" ((.Values.stt).embeddings).apiKeySecret "defaultKey" "api-key")
+  (dict "name" "llm-key" "secret" (.Values.llm).apiKeySecret "defaultKey" "api-key")
 }}
 {{- if (.secret).name }}
 {{- $files = append $files (include "cordboard.secretFile" . | fromJson) }}
@@ -104,7 +105,7 @@ named after the flag that reads it.
 {{- toJson $files }}
 {{- end }}
 
-{{/* JSON list of nodes.flags, plus the flags for the `mail`, `tts` and `stt` values that they do not override. */}}
+{{/* JSON list of nodes.flags, plus the flags for the `mail`, `tts`, `stt` and `llm` values that they do not override. */}}
 {{- define "cordboard.nodes.flags" -}}
 {{- $mail := .Values.mail | default dict }}
 {{- $tts := .Values.tts | default dict }}
@@ -124,6 +125,7 @@ named after the flag that reads it.
   "stt-url" (include "cordboard.stt.url" .) "stt-model" $stt.model "stt-fallback-url" ($stt.fallback).url "stt-fallback-model" ($stt.fallback).model
   "tts-key-header" $tts.apiKeyHeader "stt-key-header" $stt.apiKeyHeader "stt-fallback-key-header" ($stt.fallback).apiKeyHeader
   "stt-embeddings-url" ($stt.embeddings).url "stt-embeddings-model" ($stt.embeddings).model "stt-embeddings-key-header" ($stt.embeddings).apiKeyHeader
+  "llm-url" (.Values.llm).url "llm-model" (.Values.llm).model "llm-key-header" (.Values.llm).apiKeyHeader
 }}
 {{- range include "cordboard.workers.secretFiles" . | fromJsonArray }}
 {{- $_ := set $values (printf "%s-file" .mount.name) (printf "%s/value" .mount.mountPath) }}
@@ -141,7 +143,7 @@ named after the flag that reads it.
 {{- define "cordboard.workers.flags" -}}
 {{- $inherited := list }}
 {{- range include "cordboard.nodes.flags" . | fromJsonArray }}
-{{- if regexMatch "^--(http-|smtp-|mail-|tts-|stt-|voicemail-store$)" (include "cordboard.flagName" .) }}
+{{- if regexMatch "^--(http-|smtp-|mail-|tts-|stt-|llm-|voicemail-store$)" (include "cordboard.flagName" .) }}
 {{- $inherited = append $inherited . }}
 {{- end }}
 {{- end }}

@@ -70,7 +70,7 @@
 {{- end }}
 {{- end }}
 {{- with .stt }}
-{{- if and (or .model (.apiKeySecret).name (.fallback).url (.embeddings).url) (not (include "cordboard.stt.url" $)) }}
+{{- if and (or .model (.apiKeySecret).name (.fallback).url) (not (include "cordboard.stt.url" $)) }}
 {{- fail "the stt values need a speech-to-text service. Set stt.url or whisper.enabled." }}
 {{- end }}
 {{- if and .url ($.Values.whisper).enabled }}
@@ -82,6 +82,9 @@
 {{- if and (or (.embeddings).model ((.embeddings).apiKeySecret).name) (not (.embeddings).url) }}
 {{- fail "the stt.embeddings values need an embeddings service. Set stt.embeddings.url." }}
 {{- end }}
+{{- end }}
+{{- if and (or (.llm).model ((.llm).apiKeySecret).name) (not (.llm).url) }}
+{{- fail "the llm values need a chat service. Set llm.url." }}
 {{- end }}
 {{- $postgres := (.database).postgres | default dict }}
 {{- if and ((.database).sqlite).enabled ($postgres.urlSecret).name }}
