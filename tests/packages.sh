@@ -4,7 +4,7 @@ set -euo pipefail
 missing=()
 # In addition to SIP peers, the tests need a TTS engine and tools that inject network, disk and clock faults.
 wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:iproute2 nft:nftables fiu-run:fiu-utils
-    faketime:faketime espeak-ng:espeak-ng node:nodejs npm:npm turnserver:coturn curl:curl jq:jq sqlite3:sqlite3
+    faketime:faketime espeak-ng:espeak-ng turnserver:coturn curl:curl jq:jq sqlite3:sqlite3
     chromium-headless-shell:chromium-headless-shell)
 # multimon-ng tries to read DTMF from call recordings, and SoX applies the codecs of mobile phones.
 wanted+=(multimon-ng:multimon-ng sox:sox)
@@ -101,6 +101,13 @@ if ! cargo nextest --version >/dev/null 2>&1; then
     nextest=$("$(dirname "$0")/tool.sh" cargo-nextest)
     mkdir -p "${CARGO_HOME:-$HOME/.cargo}/bin"
     ln --symbolic --force "$nextest" "${CARGO_HOME:-$HOME/.cargo}/bin/"
+fi
+# Debian's Node.js is too old.
+if ! node --eval 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null; then
+    node=$("$(dirname "$0")/node.sh")
+    mkdir -p "${CARGO_HOME:-$HOME/.cargo}/bin"
+    ln --symbolic --force "$node" "${node%/*}/npm" "${CARGO_HOME:-$HOME/.cargo}/bin/"
+    hash -r
 fi
 # Install the npm packages of the browser tests and of the web application.
 for folder in "$(dirname "$0")"/{browser,../nodes/desk}; do

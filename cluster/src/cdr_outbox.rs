@@ -161,7 +161,9 @@ impl ShardRecordCount {
 
     fn encode(self) -> [u8; 24] {
         let mut total = [0; 24];
-        for (part, number) in total.chunks_exact_mut(8).zip([self.records, self.first, self.last]) {
+        for (part, number) in
+            total.as_chunks_mut::<8>().0.iter_mut().zip([self.records, self.first, self.last])
+        {
             part.copy_from_slice(&number.to_be_bytes());
         }
         total

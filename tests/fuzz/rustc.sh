@@ -2,7 +2,7 @@
 # The compiler of `make fuzz`. It adds libFuzzer's coverage instrumentation only to the crates that parse or decode the
 # input. Coverage of the others, such as the ciphers, would slow the fuzzer down and tell it nothing.
 #
-# Cargo does not notice a change of this file, so delete target/fuzz/.fingerprint after one.
+# Cargo does not notice a change of this file, so delete target/fuzz after one.
 coverage="-Copt-level=2 -Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=3
     -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table"
 comparisons=-Cllvm-args=-sanitizer-coverage-trace-compares

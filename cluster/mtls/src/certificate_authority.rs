@@ -179,7 +179,6 @@ mod tests {
     use tokio_rustls::rustls::{
         RootCertStore,
         client::{WebPkiServerVerifier, danger::ServerCertVerifier as _},
-        crypto::ring,
         pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject as _},
     };
 
@@ -190,7 +189,7 @@ mod tests {
         let read = |path| CertificateDer::from_pem_file(path).expect("the certificate is readable");
         let mut roots = RootCertStore::empty();
         roots.add(read(&files.ca)).expect("the CA is valid");
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crate::crypto_provider());
         let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
             .build()
             .expect("the verifier is built");

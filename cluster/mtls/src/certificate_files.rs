@@ -12,7 +12,6 @@ use arc_swap::ArcSwap;
 use tokio::time::sleep;
 use tokio_rustls::rustls::{
     self, ClientConfig, RootCertStore, ServerConfig,
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, UnixTime, pem::PemObject},
     server::{NoServerSessionStorage, WebPkiClientVerifier},
     version::TLS13,
@@ -275,7 +274,7 @@ fn load(
         .map_err(|why| CertificateLoadError::Name { path: path(), why })?;
     let tls = |why: rustls::Error| CertificateLoadError::Tls { path: path(), why: why.to_string() };
 
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(crate::crypto_provider());
     let verifier =
         WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider))
             .build()

@@ -13,7 +13,6 @@ use rcgen::{
 };
 use tokio_rustls::rustls::{
     RootCertStore,
-    crypto::ring,
     pki_types::{CertificateDer, UnixTime, pem::PemObject as _},
     server::{WebPkiClientVerifier, danger::ClientCertVerifier},
 };
@@ -138,7 +137,7 @@ impl CertificateSigner {
         for root in CertificateDer::pem_slice_iter(ca.certificate.as_bytes()) {
             roots.add(root.map_err(unusable)?).map_err(unusable)?;
         }
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crate::crypto_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider)
             .build()
             .map_err(unusable)?;

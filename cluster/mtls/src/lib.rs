@@ -14,6 +14,7 @@ mod certificate_identity;
 pub mod certificate_signer;
 mod certificate_verifiers;
 mod channel_pool;
+mod crypto_provider;
 pub mod dev_cert_registry;
 mod grpc_authorization;
 mod grpc_listener;
@@ -32,6 +33,7 @@ pub use certificate_identity::{
     AccessRole, AccessRoleSet, CertificateIdentity, CertificateIdentityError,
 };
 pub use channel_pool::{CHANNELS_MAX, GrpcChannelPool};
+pub use crypto_provider::crypto_provider;
 pub use grpc_authorization::{
     API_TOKEN_PREFIX, AuthorizationLayer, AuthorizedService, BROWSER_ADDRESS_HEADER, DenialAuditor,
     PermissionTable, SESSION_HEADER, SessionAuthenticator,

@@ -2,7 +2,7 @@
 //! time, and nodes and gateways derive the password from it and a shared secret. Neither is stored,
 //! and the agent's permanent SIP password never reaches the browser.
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
 /// Separates the agent name from the expiry time in a SIP user name. An agent's name cannot contain

@@ -97,6 +97,7 @@ fn open_url(
     network: NetworkSettings<'_>,
 ) -> anyhow::Result<Store> {
     // This fails harmlessly if a crypto provider is already installed.
+    #[expect(deprecated, reason = "`ring` builds without cmake")]
     let _ = ring::default_provider().install_default();
     let (scheme, path) = ObjectStoreScheme::parse(url)?;
     // The three builders have the same methods but no common trait.

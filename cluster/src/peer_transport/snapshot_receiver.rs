@@ -33,10 +33,10 @@ struct SnapshotReservation {
 impl IncomingSnapshots {
     fn reserve(self: &Arc<Self>, bytes: u64) -> Option<SnapshotReservation> {
         let more = |count: usize| (count < SNAPSHOTS_IN_MAX).then_some(count + 1);
-        self.count.fetch_update(Relaxed, Relaxed, more).ok()?;
+        self.count.try_update(Relaxed, Relaxed, more).ok()?;
         let mut reservation = SnapshotReservation { owner: Arc::clone(self), bytes: 0 };
         let fits = |held: u64| held.checked_add(bytes).filter(|sum| *sum <= SNAPSHOTS_IN_BYTES_MAX);
-        self.bytes.fetch_update(Relaxed, Relaxed, fits).ok()?;
+        self.bytes.try_update(Relaxed, Relaxed, fits).ok()?;
         reservation.bytes = bytes;
         Some(reservation)
     }

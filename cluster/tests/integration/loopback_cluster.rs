@@ -39,9 +39,7 @@ impl StateMachine for CommandIdStateMachine {
     }
 
     fn restore(&mut self, data: &[u8]) -> Result<(), SnapshotRestoreError> {
-        let mut values = data
-            .chunks_exact(8)
-            .map(|value| u64::from_be_bytes(value.try_into().expect("the slice has eight bytes")));
+        let mut values = data.as_chunks::<8>().0.iter().map(|value| u64::from_be_bytes(*value));
         self.applied = values.next().ok_or_else(|| SnapshotRestoreError("empty".into()))?;
         self.ids = values.collect();
         Ok(())

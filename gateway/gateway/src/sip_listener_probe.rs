@@ -88,7 +88,7 @@ impl SipListenerProbe {
     pub(crate) async fn run(self: Arc<Self>) {
         let interval = Duration::from_millis(self.settings.interval_ms);
         let tls = unverified_tls_config();
-        for number in 0u64.. {
+        for number in 0..u64::MAX {
             for (target, misses) in &self.targets {
                 let answered = matches!(
                     timeout(interval, probe_once(target, &tls, number)).await,

@@ -11,7 +11,7 @@ use tokio_rustls::{
     client::TlsStream as Outgoing,
     rustls::{
         ClientConfig, RootCertStore, ServerConfig,
-        crypto::{CryptoProvider, ring},
+        crypto::CryptoProvider,
         pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
         server::WebPkiClientVerifier,
     },
@@ -130,9 +130,9 @@ impl SipTls {
     }
 }
 
-/// Returns the `ring` crypto provider.
+/// Returns the cryptography of SIP over TLS.
 pub(crate) fn crypto_provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    Arc::new(mtls::crypto_provider())
 }
 
 fn file_versions(files: &TlsFilePaths) -> TlsFileVersions {

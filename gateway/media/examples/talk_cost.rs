@@ -205,7 +205,7 @@ fn speech_packets() -> Vec<Vec<u8>> {
     for clip in names.iter().take(40).filter_map(|it| builtin_voice::find(Language::ENGLISH, it)) {
         audio.extend(clip.samples().iter().map(|sample| g711::encode(Codec::Pcma, *sample)));
     }
-    audio.chunks_exact(160).map(<[u8]>::to_vec).collect()
+    audio.as_chunks::<160>().0.iter().map(Vec::from).collect()
 }
 
 /// Returns an Opus packet with 20 ms of a voiced sound.

@@ -85,7 +85,7 @@ impl Endpointer {
         }
         self.samples.extend_from_slice(samples);
         while !self.has_ended()
-            && let Some(frame) = self.samples.chunks_exact(FRAME_SAMPLES).nth(self.frames)
+            && let Some(frame) = self.samples.as_chunks::<FRAME_SAMPLES>().0.get(self.frames)
         {
             let class = self.classifier.classify(frame, prompt_level);
             self.advance(class);

@@ -136,9 +136,9 @@ impl MachineDetector {
     pub fn push(&mut self, samples: &[i16]) -> Vec<DetectionResult> {
         let mut audio = std::mem::take(&mut self.pending);
         audio.extend_from_slice(samples);
-        let frames = audio.chunks_exact(FRAME_SAMPLES);
-        self.pending = frames.remainder().to_vec();
-        frames.filter_map(|frame| self.analyse(frame)).collect()
+        let (frames, rest) = audio.as_chunks::<FRAME_SAMPLES>();
+        self.pending = rest.to_vec();
+        frames.iter().filter_map(|frame| self.analyse(frame)).collect()
     }
 
     /// Returns true once the last result has been returned.

@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn drone_is_present_in_every_quarter_second() {
-        for window in samples().chunks_exact(2_000) {
+        for window in samples().as_chunks::<2_000>().0 {
             for hz in DRONE_HZ {
                 assert!(amplitude(window, hz) > DRONE_AMPLITUDE * 0.6);
             }

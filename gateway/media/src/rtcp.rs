@@ -97,7 +97,9 @@ pub fn read(mut bytes: &[u8], mut each: impl FnMut(ParsedRtcpItem)) -> bool {
             return false;
         };
         blocks
-            .chunks_exact(BLOCK_BYTES)
+            .as_chunks::<BLOCK_BYTES>()
+            .0
+            .iter()
             .for_each(|block| each(ParsedRtcpItem::ReceptionReport(read_block(block))));
     }
     bytes.is_empty()

@@ -350,7 +350,7 @@ mod tests {
                 .expect("the codec should be supported"),
             [0; SAMPLES_MAX],
         );
-        for chunk in two_tones(SampleRate::Wide).chunks_exact(40 * 16).take(10) {
+        for chunk in two_tones(SampleRate::Wide).as_chunks::<{ 40 * 16 }>().0.iter().take(10) {
             assert_eq!(
                 leg_decoder.decode(leg_encoder.encode(chunk, &mut payload), &mut samples).len(),
                 320

@@ -3,7 +3,7 @@
 //!
 //! Only HA1 password hashes are needed. An unknown user gets the same result as a wrong password.
 
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use md5::Md5;
 use sha2::{Digest, Sha256};
 
@@ -135,7 +135,7 @@ fn nonce_time(secret: &[u8; 32], nonce: &str) -> Option<u64> {
 }
 
 fn nonce_mac(secret: &[u8; 32], time: u64) -> String {
-    let Ok(mut mac) = <Hmac<Sha256> as Mac>::new_from_slice(secret) else { return String::new() };
+    let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(secret) else { return String::new() };
     mac.update(b"nonce");
     mac.update(&time.to_be_bytes());
     hex(&mac.finalize().into_bytes()[..16])

@@ -54,7 +54,7 @@ pub(crate) fn write(out: &mut Vec<u8>, tag: u32, key: &[u8; 30]) {
     out.push(b' ');
     out.extend_from_slice(SUITE.as_bytes());
     out.extend_from_slice(b" inline:");
-    for three in key.chunks_exact(3) {
+    for three in key.as_chunks::<3>().0 {
         let bits = three.iter().fold(0usize, |bits, octet| bits << 8 | usize::from(*octet));
         out.extend([18, 12, 6, 0].map(|shift| ALPHABET[bits >> shift & 63]));
     }
@@ -66,7 +66,8 @@ fn decode(text: &str) -> Option<[u8; 30]> {
     if text.len() != KEY_CHARS {
         return None;
     }
-    for (three, four) in key.chunks_exact_mut(3).zip(text.as_bytes().chunks_exact(4)) {
+    let (quartets, _) = text.as_bytes().as_chunks::<4>();
+    for (three, four) in key.as_chunks_mut::<3>().0.iter_mut().zip(quartets) {
         let mut bits = 0u32;
         for char in four {
             bits = bits << 6 | ALPHABET.iter().position(|other| other == char)? as u32;

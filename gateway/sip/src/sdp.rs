@@ -82,7 +82,7 @@ impl RemoteSdp {
             (!line.chars().any(char::is_control)).then_some(MediaLine { kind, protocol, formats })
         };
         let streams: Vec<MediaLine> = streams.iter().map(stream).collect::<Option<_>>()?;
-        let opus = Some(media.payload).filter(|_| media.codec == Codec::Opus);
+        let opus = (media.codec == Codec::Opus).then_some(media.payload);
         let (events, events_48khz) = media.dtmf_payloads();
         let mut payload_types = DynamicPayloadTypes { events, events_48khz, opus, used: 0 };
         let formats = streams.get(chosen)?.formats.split(' ');

@@ -15,7 +15,6 @@ use tokio_rustls::{
     TlsAcceptor,
     rustls::{
         ServerConfig,
-        crypto::ring,
         pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
     },
     server::TlsStream,
@@ -101,7 +100,7 @@ fn load([certificate, key]: &[PathBuf; 2]) -> anyhow::Result<LoadedCertificate> 
     let expiry = mtls::chain_expiry(&chain);
     let private_key = PrivateKeyDer::from_pem_file(key)
         .with_context(|| format!("cannot read the TLS private key {}", key.display()))?;
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut config = ServerConfig::builder_with_provider(Arc::new(mtls::crypto_provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(chain, private_key)

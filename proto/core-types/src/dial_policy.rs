@@ -121,8 +121,8 @@ pub fn is_denied(centre: &Centre, address: &str) -> bool {
     let is_directory_enquiry = dialled.len() == 5 && dialled.starts_with("118");
     let national = to_e164(&dialled, home_plan)
         .filter(|_| dialled.len() >= NATIONAL_DIGITS_MIN || is_directory_enquiry);
-    let international = Some(format!("+{}", dialled.trim_start_matches('+')))
-        .filter(|_| dialled.len() >= INTERNATIONAL_DIGITS_MIN && !dialled.starts_with('0'));
+    let international = (dialled.len() >= INTERNATIONAL_DIGITS_MIN && !dialled.starts_with('0'))
+        .then(|| format!("+{}", dialled.trim_start_matches('+')));
     let mut forms = [national, international, Some(dialled)].into_iter().flatten();
     forms.any(|form| centre.calls_out_deny.iter().any(|entry| denies(entry, &form)))
 }

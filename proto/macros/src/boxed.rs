@@ -55,7 +55,7 @@ struct ElidedLifetimes<'a>(&'a Lifetime);
 
 impl VisitMut for ElidedLifetimes<'_> {
     fn visit_receiver_mut(&mut self, receiver: &mut Receiver) {
-        if let Some((_, lifetime)) = &mut receiver.reference {
+        if let syn::ReceiverKind::Reference(_, lifetime, _) = &mut receiver.kind {
             lifetime.get_or_insert_with(|| self.0.clone());
         }
         visit_mut::visit_receiver_mut(self, receiver);

@@ -10,7 +10,7 @@ use crate::boxed;
 
 /// Returns the trait's implementation, which only forwards, and the inherent handlers.
 pub(crate) fn expand(mut service: ItemImpl) -> syn::Result<File> {
-    let Some((_, service_trait, _)) = &service.trait_ else {
+    let Some((service_trait, _)) = &service.trait_ else {
         return Err(Error::new_spanned(&service.self_ty, "expected `impl Service for Type`"));
     };
     // One type may implement several services that have a method of the same name.

@@ -5,7 +5,6 @@ use std::{net::SocketAddr, time::Duration};
 use anyhow::{Context as _, ensure};
 use reqwest::{Client, RequestBuilder, Response, header};
 use serde_json::{Value, json};
-use tokio_rustls::rustls::crypto::ring;
 
 /// The web application's timeout for a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
@@ -34,7 +33,7 @@ pub(super) enum Credentials {
 /// Returns an HTTP client that ignores the proxy settings of the environment.
 pub(super) fn http_client() -> anyhow::Result<Client> {
     // This fails harmlessly if a crypto provider is already installed.
-    let _ = ring::default_provider().install_default();
+    let _ = mtls::crypto_provider().install_default();
     let builder = Client::builder().no_proxy().pool_max_idle_per_host(IDLE_CONNECTIONS_MAX);
     Ok(builder.timeout(REQUEST_TIMEOUT).build()?)
 }

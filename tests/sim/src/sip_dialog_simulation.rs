@@ -503,9 +503,9 @@ impl SipDialogSimulation {
         if !calls.is_empty() {
             return Err(format!("the tenant still has calls at the end of the run: {calls:?}"));
         }
-        for endpoint in 0..ENDPOINTS {
-            let legs: Vec<_> = self.endpoints[endpoint].legs().collect();
-            let transactions = self.endpoints[endpoint].transaction_count();
+        for (endpoint, state) in self.endpoints.iter().enumerate() {
+            let legs: Vec<_> = state.legs().collect();
+            let transactions = state.transaction_count();
             if !legs.is_empty() || transactions > 0 {
                 return Err(format!(
                     "endpoint {endpoint} still has legs {legs:?} and {transactions} transactions at the end of the run"

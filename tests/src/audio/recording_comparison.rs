@@ -166,7 +166,7 @@ fn pcm_channels(wav: &[u8]) -> anyhow::Result<[Vec<i16>; 2]> {
     ensure!(wav.starts_with(b"RIFF") && wav.get(12..40) == Some(&format[..]), "not the WAV format");
 
     // The audio is narrowband, so every second sample is enough.
-    let frames = || wav.get(WAV_HEADER_BYTES..).unwrap_or_default().chunks_exact(8);
+    let frames = || wav.get(WAV_HEADER_BYTES..).unwrap_or_default().as_chunks::<8>().0.iter();
     Ok([0, 2].map(|at| frames().map(|it| i16::from_le_bytes([it[at], it[at + 1]])).collect()))
 }
 
@@ -179,6 +179,6 @@ fn g711_channels(wav: &[u8]) -> anyhow::Result<[Vec<i16>; 2]> {
         other => bail!("not stereo G.711: {other:?}"),
     };
 
-    let frames = || wav.get(G711_HEADER_BYTES..).unwrap_or_default().chunks_exact(2);
+    let frames = || wav.get(G711_HEADER_BYTES..).unwrap_or_default().as_chunks::<2>().0.iter();
     Ok([0, 1].map(|channel| frames().map(|it| law.decode(it[channel])).collect()))
 }

@@ -92,7 +92,12 @@ impl LinphoneProcess {
     pub fn received_audio(&self) -> Vec<i16> {
         let wav = fs::read(self.dir.path().join("heard.wav")).unwrap_or_default();
         let samples = wav.get(HEAD_BYTES..).unwrap_or_default();
-        samples.chunks_exact(2).map(|pair| i16::from_le_bytes([pair[0], pair[1]])).collect()
+        samples
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .map(|pair| i16::from_le_bytes([pair[0], pair[1]]))
+            .collect()
     }
 
     /// Returns Linphone's console output.

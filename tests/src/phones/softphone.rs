@@ -284,7 +284,9 @@ impl Softphone {
         // Skips the 44-byte WAV header.
         wav.get(44..)
             .unwrap_or_default()
-            .chunks_exact(2)
+            .as_chunks::<2>()
+            .0
+            .iter()
             .map(|pair| i16::from_le_bytes([pair[0], pair[1]]))
             .collect()
     }

@@ -110,6 +110,7 @@ fn tls_config(url: &Uri, settings: &ExportSettings) -> anyhow::Result<ClientConf
     let private = CertificateDer::pem_slice_iter(settings.ca.as_deref().unwrap_or_default());
     roots.add_parsable_certificates(private.flatten());
 
+    #[expect(deprecated, reason = "`ring` builds without cmake")]
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
     let Some((certificate, key)) = &settings.identity else {

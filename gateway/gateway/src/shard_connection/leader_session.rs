@@ -430,10 +430,7 @@ impl ShardConnectionTask {
                 submit_stream.full_until = Some(now + Duration::from_millis(FULL_PAUSE_MS));
                 return submit_stream.full_until;
             };
-            match self.pending.next_batch(now_ms) {
-                Some(batch) => permit.send(batch),
-                None => return None,
-            }
+            permit.send(self.pending.next_batch(now_ms)?);
         }
     }
 }

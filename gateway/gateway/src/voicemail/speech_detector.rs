@@ -60,7 +60,7 @@ impl SpeechDetector {
         let before = self.speech.clone();
         let mut pending = std::mem::take(&mut self.pending);
         pending.extend_from_slice(samples);
-        pending.chunks_exact(FRAME_SAMPLES).for_each(|frame| self.push_frame(frame));
+        pending.as_chunks::<FRAME_SAMPLES>().0.iter().for_each(|frame| self.push_frame(frame));
         pending.drain(..pending.len() - pending.len() % FRAME_SAMPLES);
         self.pending = pending;
         self.speech != before

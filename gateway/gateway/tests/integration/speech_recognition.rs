@@ -56,7 +56,7 @@ impl SpeechFixture {
             packets.push([&rtp(self.next_sequence, 0)[..12], payload].concat());
             self.next_sequence += 1;
         }
-        packets[1..].chunks_exact_mut(2).for_each(<[_]>::reverse);
+        packets[1..].as_chunks_mut::<2>().0.iter_mut().for_each(|pair| pair.reverse());
         for packet in packets {
             self.caller.rtp.send_to(&packet, self.rtp_address).await.unwrap();
             // A long burst would overflow the buffer of the gateway's socket.

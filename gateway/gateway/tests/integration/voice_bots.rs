@@ -561,7 +561,7 @@ async fn example_bot_recognises_a_word_and_decides() {
     let silence = [0xFF; 8_000];
     let mut every = tokio::time::interval(Duration::from_millis(20));
     for (sequence, audio) in
-        (0..).zip([&silence[..], spoken_word, &silence[..]].concat().chunks_exact(160))
+        (0..).zip([&silence[..], spoken_word, &silence[..]].concat().as_chunks::<160>().0)
     {
         every.tick().await;
         let mut packet = rtp(sequence, 0);

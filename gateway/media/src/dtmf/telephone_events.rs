@@ -138,7 +138,12 @@ impl EventDetector {
         mut report: impl FnMut(KeyPress),
     ) {
         let mut previous: Option<EventPayload> = None;
-        for event in payload.chunks_exact(4).take(PACKED_EVENTS_MAX).map_while(EventPayload::parse)
+        for event in payload
+            .as_chunks::<4>()
+            .0
+            .iter()
+            .take(PACKED_EVENTS_MAX)
+            .map_while(|it| EventPayload::parse(it))
         {
             // Stop at padding, which consists of zeros or of copies of the event.
             if previous.is_some_and(|it| !it.end || it.digit == event.digit || event.duration == 0)

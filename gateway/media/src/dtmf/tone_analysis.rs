@@ -86,7 +86,7 @@ impl BlockSpectrum {
         }
         let coefficients = *COEFFICIENTS;
         let (mut last, mut before) = ([0.0f32; 8], [0.0f32; 8]);
-        for pair in block.chunks_exact(2) {
+        for pair in block.as_chunks::<2>().0 {
             let (even, odd) = (f32::from(pair[0]), f32::from(pair[1]));
             before = array::from_fn(|n| (even - before[n]) + coefficients[n] * last[n]);
             last = array::from_fn(|n| (odd - last[n]) + coefficients[n] * before[n]);

@@ -4,7 +4,7 @@
 
 use std::hash::Hasher as _;
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 use siphasher::sip::SipHasher24;
 use sipx_sdp::answer::{fingerprint_of, setup_of};

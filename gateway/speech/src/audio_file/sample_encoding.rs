@@ -102,14 +102,14 @@ impl<'a> EncodedSamples<'a> {
             }
             SampleEncoding::Gsm => {
                 let mut decoder = DecoderState::new();
-                self.data.chunks_exact(GSM_BYTE_FRAME_LEN).try_for_each(|block| {
+                self.data.as_chunks::<GSM_BYTE_FRAME_LEN>().0.iter().try_for_each(|block| {
                     let frame = UnpackedFrame::from_gsm_byte_frame(block).map_err(corrupt_gsm)?;
                     feed(&to_floats(&decoder.decode_frame(&frame)))
                 })
             }
             SampleEncoding::MicrosoftGsm => {
                 let mut decoder = DecoderState::new();
-                self.data.chunks_exact(MSGSM_BLOCK_LEN).try_for_each(|block| {
+                self.data.as_chunks::<MSGSM_BLOCK_LEN>().0.iter().try_for_each(|block| {
                     let pair = UnpackedFrame::pair_from_msgsm_block(block).map_err(corrupt_gsm)?;
                     feed(&to_floats(&decoder.decode_frame(&pair.0)))?;
                     feed(&to_floats(&decoder.decode_frame(&pair.1)))

@@ -136,6 +136,7 @@ async fn mock_service(
 ) -> anyhow::Result<(TtsEngine, tokio::task::JoinHandle<String>)> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     // This fails harmlessly if another test has installed the crypto provider.
+    #[expect(deprecated, reason = "`ring` builds without cmake")]
     let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
     let engine = TtsEngine::Http {
         client: reqwest::Client::builder().no_proxy().build()?,

@@ -1,7 +1,7 @@
 //! Signed session tokens, which every node can verify and none stores. The signature also covers
 //! the tenant and the password digests, so changing either ends existing sessions.
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use mtls::phone_credentials;
 use proto::v1::{Agent, Document, PhoneLogin, document};
 use sha2::Sha256;

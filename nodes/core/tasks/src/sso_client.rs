@@ -37,8 +37,7 @@ impl SsoClient {
 
     /// Returns why the provider's client secret cannot be used, if it cannot.
     pub async fn secret_error(&self, tenant: u32, provider: &Provider) -> Option<String> {
-        let secrets =
-            Some(vec![provider.secret.clone()]).filter(|_| !provider.secret.is_empty())?;
+        let secrets = (!provider.secret.is_empty()).then(|| vec![provider.secret.clone()])?;
         let error = self.contexts.request_context(tenant, secrets).await.err()?;
         let WorkerTaskError::Http(_, why) = error else { return None };
         Some(format!("SSO is not set up completely: {why}; an admin must store the client secret"))

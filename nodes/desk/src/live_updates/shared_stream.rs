@@ -78,7 +78,7 @@ async fn keep_open(desk: Arc<WebServerState>) {
     let (mut failures, mut is_refused) = (0, false);
 
     // The first node is random, so that desk servers spread over the nodes.
-    for turn in (random() % nodes as u64) as usize.. {
+    for turn in (random() % nodes as u64) as usize..usize::MAX {
         let (requests, mut queued) = mpsc::channel(QUEUED_REQUESTS_MAX);
         let queued = stream::poll_fn(move |context| queued.poll_recv(context));
         match desk.nodes.open_duplex(turn, WATCH_TABS, queued).await {

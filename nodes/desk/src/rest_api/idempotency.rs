@@ -62,7 +62,7 @@ impl IdempotencyKey {
             return Some(Self::Ignored("a dry run changes nothing"));
         }
 
-        let key = format!("{:x}", Sha256::digest(key));
+        let key = hex_digest(Sha256::new_with_prefix(key));
         let mut metadata = vec![
             (IDEMPOTENCY_KEY, key.parse().ok()?),
             (FINGERPRINT, fingerprint(route, input).parse().ok()?),
@@ -131,5 +131,9 @@ fn fingerprint(route: &Route, input: &HttpInput) -> String {
         hash.update((part.len() as u64).to_be_bytes());
         hash.update(part);
     }
-    format!("{:x}", hash.finalize())
+    hex_digest(hash)
+}
+
+fn hex_digest(hash: Sha256) -> String {
+    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -602,7 +602,7 @@ async fn desk_serves_https_with_hsts() -> Result<(), Box<dyn std::error::Error>>
     use std::{fs, sync::Arc};
     use tokio_rustls::{
         TlsConnector,
-        rustls::{ClientConfig, RootCertStore, crypto::ring},
+        rustls::{ClientConfig, RootCertStore},
     };
     let made = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()])?;
     let folder = tempfile::tempdir()?;
@@ -616,7 +616,7 @@ async fn desk_serves_https_with_hsts() -> Result<(), Box<dyn std::error::Error>>
 
     let mut roots = RootCertStore::empty();
     roots.add(made.cert.der().clone())?;
-    let client = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let client = ClientConfig::builder_with_provider(Arc::new(mtls::crypto_provider()))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_no_client_auth();

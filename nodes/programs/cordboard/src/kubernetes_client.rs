@@ -13,7 +13,6 @@ use reqwest::{Client, Method, StatusCode};
 use serde_json::{Value, json};
 use tokio_rustls::rustls::{
     ClientConfig, RootCertStore,
-    crypto::ring,
     pki_types::{CertificateDer, pem::PemObject as _},
 };
 
@@ -77,7 +76,7 @@ impl KubernetesClient {
 
     /// Creates a client for the API server at `base`, trusting the CAs in `roots`.
     pub(crate) fn new(base: String, token: &str, roots: RootCertStore) -> anyhow::Result<Self> {
-        let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let tls = ClientConfig::builder_with_provider(Arc::new(mtls::crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_no_client_auth();

@@ -95,7 +95,7 @@ pub fn preview(
     let file_stem =
         options.file_name.rsplit_once('.').map_or(&*options.file_name, |(stem, _)| stem);
     let calendar_name =
-        Some(options.calendar_name.clone()).filter(|_| import_kind == ImportKind::Calendars);
+        (import_kind == ImportKind::Calendars).then_some(options.calendar_name.clone());
     // The user sees what each column will set, and can ignore it.
     let creates_missing = options.create_missing;
     let matches_names = options.match_names;

@@ -371,7 +371,10 @@ fn live_children(parent: u32) -> Vec<Pid> {
 fn template() -> PathBuf {
     let version = programs().parent().and_then(Path::file_name).map(ToOwned::to_owned);
     let name = format!("postgresql-{}-template", version.unwrap_or_default().display());
-    let template = std::env::current_exe().expect("the test has a path").with_file_name(name);
+    let test = std::env::current_exe().expect("the test has a path");
+    // Each test program has its own folder below `build`, and all share the template.
+    let shared = test.ancestors().find(|folder| folder.ends_with("build"));
+    let template = shared.unwrap_or(&test).with_file_name(name);
     let lock =
         File::create(template.with_extension("lock")).expect("the target folder is writable");
     lock.lock().expect("the lock file can be locked");

@@ -1,6 +1,6 @@
 //! Decodes text in its declared character set, and guesses the character set if that fails.
 
-use mail_parser::decoders::charsets::map::charset_decoder;
+use mail_parser::decoders::charsets::charset_decoder;
 
 /// Returns the text, and whether its character set is certain.
 pub(crate) fn decode(bytes: &[u8], charset: Option<&str>) -> (String, bool) {

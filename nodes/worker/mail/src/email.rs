@@ -2,14 +2,14 @@
 
 use std::{borrow::Cow, cell::Cell, panic::catch_unwind};
 
-use mail_parser::{Address, DateTime, HeaderName, HeaderValue, Message};
-use sha2::{Digest as _, Sha256};
+use mail_parser::{AddressList, DateTime, HeaderName, Message};
 
 use crate::{
     ATTACHMENT_BYTES_MAX, ATTACHMENTS_MAX, EMAIL_BYTES_MAX, EmailKind, TEXT_BYTES_MAX, charsets,
     classification::{classify, failed_recipient, has_failed_authentication, reported_message_ids},
+    fingerprint::{fingerprint, fingerprint_of_bytes},
     html,
-    mime::{Headers, MimeParts, Part},
+    mime::{MimeParts, Part},
     one_line, prefix, special_parts,
 };
 
@@ -17,7 +17,7 @@ use crate::{
 const LIST_ITEMS_MAX: usize = 50;
 /// The maximum size of an address, a message ID, a name or a file name.
 const NAME_BYTES_MAX: usize = 255;
-const SUBJECT_BYTES_MAX: usize = 500;
+pub(crate) const SUBJECT_BYTES_MAX: usize = 500;
 /// How much of the text parts and of the HTML parts is decoded. HTML can contain whole images.
 const BODY_BYTES_MAX: usize = 8 << 20;
 /// How many attachments that were left out get a notice with their name.
@@ -117,7 +117,7 @@ impl Email {
     /// Returns the placeholder for an e-mail that cannot be read. `identity` tells it from others.
     #[must_use]
     pub fn unreadable(identity: &[u8]) -> Self {
-        let fingerprint = to_fingerprint(Sha256::new_with_prefix(identity));
+        let fingerprint = fingerprint_of_bytes(identity);
         Self { fingerprint, notices: vec![UNREADABLE.to_owned()], ..Self::default() }
     }
 
@@ -174,8 +174,9 @@ impl Email {
         let reply_to = mailboxes(headers.reply_to()).find(|(it, _)| it != inbox && *it != from);
         let (reply_to, name) = reply_to.unwrap_or_default();
         let addresses = |list| mailboxes(list).take(LIST_ITEMS_MAX).map(|it| it.0).collect();
-        let received = headers.header_values(HeaderName::Received).next();
-        let received = received.and_then(|it| it.as_received()?.date()).filter(DateTime::is_valid);
+        let received = headers.headers().all(HeaderName::Received).next();
+        let received =
+            received.and_then(|it| it.value().as_received()?.date()).filter(DateTime::is_valid);
 
         let mut email = Self {
             message_id: headers
@@ -192,8 +193,8 @@ impl Email {
             received_ms: received.and_then(|it| u64::try_from(it.to_timestamp() * 1_000).ok()),
             ..Self::default()
         };
-        let ids = [headers.references(), headers.in_reply_to()].map(HeaderValue::as_text_list);
-        email.add_references(ids.into_iter().flatten().flatten().map(ToString::to_string));
+        let ids = [headers.references(), headers.in_reply_to()].into_iter().flatten();
+        email.add_references(ids.flat_map(|list| list.iter()).map(str::to_owned));
         email
     }
 
@@ -306,36 +307,9 @@ impl Email {
     }
 }
 
-/// Hashes what the sender wrote, but nothing that a mail server changes when it stores or migrates
-/// an e-mail. A `Message-ID` alone is not enough, because some programs always use the same one.
-///
-/// Stored messages are found by this value, so it must not change between releases.
-fn fingerprint(email: &Email, headers: &Headers, parts: &[Part<'_>]) -> String {
-    let date = headers.0.date().map(DateTime::to_timestamp).unwrap_or_default();
-    // Without an ID, only the delivery tells an e-mail from a later one with the same text.
-    let delivery = headers.lower_case("Received").filter(|_| email.message_id.is_empty());
-    let delivery: String = delivery.unwrap_or_default().split_whitespace().collect();
-
-    let mut hash = Sha256::new();
-    for field in [&email.from, &email.message_id, &email.subject, &date.to_string(), &delivery] {
-        hash.update(field);
-        hash.update("\n");
-    }
-    for part in parts {
-        // Servers convert line breaks.
-        part.data.split(u8::is_ascii_whitespace).for_each(|word| hash.update(word));
-        hash.update("\n");
-    }
-    to_fingerprint(hash)
-}
-
-fn to_fingerprint(hash: Sha256) -> String {
-    hash.finalize().iter().take(16).map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// Returns the valid addresses of a header in lower case, each with its display name.
-fn mailboxes<'a>(list: Option<&'a Address<'a>>) -> impl Iterator<Item = (String, String)> {
-    list.into_iter().flat_map(Address::iter).filter_map(|mailbox| {
+fn mailboxes(list: Option<AddressList<'_>>) -> impl Iterator<Item = (String, String)> {
+    list.into_iter().flat_map(|list| list.mailboxes()).filter_map(|mailbox| {
         // Some programs write a name and an address without angle brackets.
         let mut words = mailbox.address().or(mailbox.name())?.split_whitespace();
         let address = words.find(|word| word.contains('@') && !word.contains('"'))?.to_lowercase();

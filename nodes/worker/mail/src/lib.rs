@@ -7,6 +7,7 @@
 mod charsets;
 mod classification;
 mod email;
+mod fingerprint;
 mod html;
 mod html_tokens;
 pub mod imap_syntax;

@@ -1,11 +1,11 @@
 //! Splits an e-mail into its MIME parts.
 //!
-//! `mail-parser` reads only the headers. Its own walk through the parts has no limits, and converts
-//! attached text files to UTF-8.
+//! `mail-parser` reads only the headers. An e-mail's fingerprint depends on how its parts are split,
+//! so that must not change with the library's version.
 
 use std::borrow::Cow;
 
-use mail_parser::{ContentType, Message, MessageParser, MimeHeaders as _};
+use mail_parser::{Message, MessageParser};
 
 use crate::{
     charsets,
@@ -52,9 +52,13 @@ pub(crate) struct MimeParts<'a> {
 impl Headers {
     /// Returns the value of a header in lower case, or `None` if the header is absent.
     pub(crate) fn lower_case(&self, name: &str) -> Option<String> {
-        let mut headers = self.0.headers_raw();
-        let (_, value) = headers.find(|(found, _)| found.eq_ignore_ascii_case(name))?;
-        Some(value.trim().to_lowercase())
+        Some(self.as_written(name).next()?.trim().to_lowercase())
+    }
+
+    /// Returns the undecoded values of all headers with this name.
+    pub(crate) fn as_written(&self, name: &str) -> impl Iterator<Item = Cow<'_, str>> {
+        let headers = self.0.headers().iter().filter(|it| it.raw_name().eq_ignore_ascii_case(name));
+        headers.map(|header| String::from_utf8_lossy(header.raw_value()))
     }
 
     /// Returns the media type in lower case.
@@ -119,12 +123,7 @@ impl<'a> MimeParts<'a> {
         let (mut text, _) = charsets::decode(&entity[..end.min(allowed)], None);
         text.push_str("\r\n\r\n");
         let parsed = MessageParser::default().parse_headers(&text).map(Message::into_owned);
-        // The accessors of a message need a root part.
-        let empty = || Message { parts: vec![Default::default()], ..Message::default() };
-        (
-            Headers(parsed.filter(|it| !it.parts.is_empty()).unwrap_or_else(empty)),
-            &entity[body_start..],
-        )
+        (Headers(parsed.unwrap_or_default()), &entity[body_start..])
     }
 
     fn add(
@@ -178,8 +177,8 @@ impl<'a> MimeParts<'a> {
             charset: headers.parameter("charset").map(str::to_owned),
             flowed: has("format", "flowed").then(|| has("delsp", "yes")),
             file_name: headers.0.attachment_name().map(str::to_owned),
-            content_id: headers.0.content_id().map(str::to_owned),
-            is_attachment: headers.0.content_disposition().is_some_and(ContentType::is_attachment),
+            content_id: headers.0.root_part().content_id().map(str::to_owned),
+            is_attachment: headers.0.content_disposition().is_some_and(|it| it.is_attachment()),
             is_alternative,
             data,
         });

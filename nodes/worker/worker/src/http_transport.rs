@@ -18,7 +18,6 @@ use object_storage::NetworkSettings;
 use reqwest::{NoProxy, Proxy};
 use tokio_rustls::rustls::{
     self, ClientConfig, RootCertStore,
-    crypto::ring,
     pki_types::{CertificateDer, pem::PemObject as _},
 };
 use url::Url;
@@ -59,7 +58,8 @@ impl HttpTransport {
         let proxy = proxy.map(parse_proxy).transpose()?;
         let no_proxy = config.http_no_proxy.join(",");
         let proxy_text = proxy.as_ref().map_or("", Url::as_str);
-        let matcher = Matcher::builder().all(proxy_text).no(&no_proxy).build();
+        let matcher = Matcher::builder().all(proxy_text).no(&no_proxy).build_strict();
+        let matcher = matcher.context("invalid --http-proxy")?;
         let ca_file = config.http_ca_file.as_deref().map(|file| {
             read_ca_file(file).with_context(|| format!("invalid --http-ca-file {}", file.display()))
         });
@@ -84,7 +84,7 @@ impl HttpTransport {
             let private =
                 CertificateDer::pem_slice_iter(self.ca_file.as_deref().unwrap_or_default());
             roots.add_parsable_certificates(private.flatten());
-            let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+            let builder = ClientConfig::builder_with_provider(Arc::new(mtls::crypto_provider()));
             let builder = builder.with_safe_default_protocol_versions()?;
             Ok(builder.with_root_certificates(roots).with_no_client_auth())
         };

@@ -15,7 +15,7 @@ use tokio::{
 };
 use tokio_rustls::{
     TlsAcceptor,
-    rustls::{ServerConfig, crypto::ring, pki_types::PrivatePkcs8KeyDer},
+    rustls::{ServerConfig, pki_types::PrivatePkcs8KeyDer},
 };
 
 use crate::{OutboundHttpConfig, http_transport::HttpTransport};
@@ -61,7 +61,7 @@ impl TlsServer {
         let certificate = CertificateParams::new(["localhost".to_owned()])?
             .signed_by(&key, &Issuer::new(ca, ca_key))?;
         let key = PrivatePkcs8KeyDer::from(key.serialize_der());
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(mtls::crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()
             .with_single_cert(vec![certificate.der().clone()], key.into())?;

@@ -133,7 +133,7 @@ impl Call {
             return;
         }
 
-        let packets = samples.chunks_exact(PACKET_SAMPLES);
+        let (packets, _) = samples.as_chunks::<PACKET_SAMPLES>();
         for (packets_left, packet) in (0..packets.len() as u64).rev().zip(packets) {
             let Some(sound) = stage.voices.recognise(packet) else { continue };
             // A burst of packets must not reach back before those that were heard already.

@@ -24,7 +24,6 @@ use tests::{
     processes::dev_cluster::{DevCluster, DevClusterOptions},
 };
 use tokio::{runtime::Runtime, time::sleep};
-use tokio_rustls::rustls::crypto::ring;
 use tonic::transport::{Channel, Endpoint};
 
 use super::{Resource, mock_services::MockServices};
@@ -108,7 +107,7 @@ impl TwoTenants {
         runtime: &Runtime,
     ) -> anyhow::Result<(Processes, Self)> {
         // This fails harmlessly if a crypto provider is already installed.
-        let _ = ring::default_provider().install_default();
+        let _ = mtls::crypto_provider().install_default();
         let _context = runtime.enter();
         let services = runtime.block_on(MockServices::start())?;
         let postgres = TestDatabase::postgres();

@@ -13,9 +13,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 use history_db::testing::TestDatabase;
 use tests::{background_thread::BackgroundThread, port_reservation::ReservedPortRange};
-use tokio_rustls::rustls::{
-    ClientConfig, ClientConnection, RootCertStore, StreamOwned, crypto::ring,
-};
+use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use super::{MediaVariant, Relay, rtp_legs::RtpCall};
 use crate::{
@@ -147,7 +145,7 @@ impl SipConnection {
     }
 
     fn tls(gateway: SocketAddr, roots: RootCertStore) -> anyhow::Result<Self> {
-        let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ClientConfig::builder_with_provider(Arc::new(mtls::crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_no_client_auth();

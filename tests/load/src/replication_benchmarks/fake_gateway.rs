@@ -307,7 +307,7 @@ impl CommandSubmitSession {
 /// cluster considers this gateway alive.
 async fn watch(tenant: u32, incarnation: u64, nodes: NodeGrpcChannels, attached: Arc<AtomicU64>) {
     let mut is_attached = false;
-    for node_index in 0.. {
+    for node_index in 0..usize::MAX {
         let watched = async {
             let mut client =
                 nodes.client(node_index, tenant as usize).max_decoding_message_size(usize::MAX);

@@ -30,7 +30,8 @@ fn tones(party: &CallParticipant, known: &[u32]) -> Vec<u32> {
             known.iter().map(|hz| (test_tones::amplitude(block, f64::from(*hz)) as u32, *hz));
         levels.max().filter(|(level, _)| *level > 1_000).map(|(_, hz)| hz)
     };
-    let mut heard: Vec<u32> = samples.chunks_exact(800).filter_map(strongest).collect();
+    let mut heard: Vec<u32> =
+        samples.as_chunks::<800>().0.iter().filter_map(|it| strongest(it)).collect();
     heard.dedup();
     heard
 }

@@ -102,8 +102,10 @@ fn samples(wav: &Path) -> anyhow::Result<Vec<i16>> {
 /// hertz.
 fn windows_with_tone(audio: &[i16], hz: u32) -> usize {
     audio
-        .chunks_exact(WINDOW_SAMPLES)
-        .filter(|window| test_tones::amplitude(window, hz.into()) > 600.0)
+        .as_chunks::<WINDOW_SAMPLES>()
+        .0
+        .iter()
+        .filter(|window| test_tones::amplitude(*window, hz.into()) > 600.0)
         .count()
 }
 

@@ -20,9 +20,7 @@ use scripted_sbc::{Route, ScriptedSbc, Tls};
 use serde_json::Value;
 use tests::processes::dev_cluster::{DevCluster, DevClusterOptions, ExtraGatewayProcess};
 use tokio::runtime::Runtime;
-use tokio_rustls::rustls::{
-    ClientConfig, RootCertStore, ServerConfig, crypto::ring, pki_types::PrivateKeyDer,
-};
+use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig, pki_types::PrivateKeyDer};
 
 const TRANSPORTS: [&str; 3] = ["udp", "tcp", "tls"];
 /// The source of the inbound-only trunk. The registered trunks have the next three addresses.
@@ -59,7 +57,7 @@ impl Installation {
         let mut roots = RootCertStore::empty();
         roots.add(generated.cert.der().clone())?;
 
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(mtls::crypto_provider());
         let server = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()

@@ -39,7 +39,12 @@ const CONFIG: &str = "\
 
 fn sentence(request: &SttRequest) -> &'static str {
     let is_heard = |hz: u32| {
-        request.samples.chunks_exact(800).any(|it| test_tones::amplitude(it, hz.into()) > 1_500.0)
+        request
+            .samples
+            .as_chunks::<800>()
+            .0
+            .iter()
+            .any(|it| test_tones::amplitude(it, hz.into()) > 1_500.0)
     };
     SENTENCES.iter().find(|(hz, _)| is_heard(*hz)).map_or("", |(_, text)| text)
 }

@@ -315,7 +315,7 @@ fn page_reloaded_within_25_seconds_resumes_with_own_offer() {
     harness.endpoint.offer_contacts(
         harness.now,
         LEG,
-        &[(CONTACT.to_owned(), vec![format!("<sip:x@198.51.100.9:40000;lr>")])],
+        &[(CONTACT.to_owned(), vec!["<sip:x@198.51.100.9:40000;lr>".to_string()])],
     );
     harness.drain();
     harness.expect_nothing_sent();

@@ -288,7 +288,7 @@ fn route_to_flow(cx: &mut Context<Parts>, key: CallKey, number: &Name) {
     let caller = caller_details::caller_document(cx, &cx.calls[key]);
     let own = caller.and_then(|caller| match &caller.refuse {
         Some(refuse) => Some(Action::HangUp(refuse.clone())),
-        None => Some(Action::MoveTo(caller.queue.clone())).filter(|_| !caller.queue.is_empty()),
+        None => (!caller.queue.is_empty()).then(|| Action::MoveTo(caller.queue.clone())),
     });
 
     let cause = if own.is_some() { RefusalCause::BlockedCaller } else { RefusalCause::RoutingRule };

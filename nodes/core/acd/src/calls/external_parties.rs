@@ -39,7 +39,7 @@ pub(super) fn dial_external_party(
     let (agent, presenting) = match purpose {
         DialPurpose::Transfer { .. } => (call.calling_agent, call.calling_agent),
         // The emergency services must not see the customer's number.
-        DialPurpose::Consultation(agent) => (Some(agent), Some(agent).filter(|_| is_emergency)),
+        DialPurpose::Consultation(agent) => (Some(agent), is_emergency.then_some(agent)),
     };
 
     // An agent's own call has no customer's number to pass on, but only the agent's extension.

@@ -86,7 +86,7 @@ pub(super) fn end_waiting_conversation(
 ) {
     let Some(agent) = cx.calls[key].waiting_agent() else { return };
     let (from, target) = (cx.router[agent].name().clone(), target_queue_name(cx, key));
-    let remaining_agent = Some(agent).filter(|_| !cx.router[agent].is_retired());
+    let remaining_agent = (!cx.router[agent].is_retired()).then_some(agent);
 
     // The conversation counts for its own queue, so it ends with that queue's entry in place.
     cx.router.dequeue(key);

@@ -186,10 +186,9 @@ fn live_conversation(cx: &Context, row: &OpenConversation) -> LiveConversation {
     let disposition = row.disposition();
     let is_in_flow = row.current_flow().is_some();
     let (returns_at, agent_on_call) = match row.state {
-        RoutingState::WaitingForCustomer { until } if row.is_owed() && !is_in_flow => (
-            Some(until).filter(|_| Feature::ConversationTurns.is_enabled(cx.cluster_version)),
-            false,
-        ),
+        RoutingState::WaitingForCustomer { until } if row.is_owed() && !is_in_flow => {
+            (Feature::ConversationTurns.is_enabled(cx.cluster_version).then_some(until), false)
+        }
         RoutingState::Active { agent, .. } if row.channel == Channel::Chat => (
             None,
             matches!(

@@ -299,6 +299,11 @@ fn changed_admin_setting(
             "which audio is transcribed, because the speech-to-text engine receives it",
         ),
         (
+            "summaries",
+            old.summaries != new.summaries,
+            "whether contacts are summarised, because the language model receives their text",
+        ),
+        (
             "transcripts_keep_phone_numbers",
             old.transcripts_keep_phone_numbers != new.transcripts_keep_phone_numbers,
             numbers,
@@ -376,8 +381,8 @@ mod tests {
     #[test]
     fn operator_cannot_change_sso_settings() {
         let centre = |issuer: &str, zone: &str| {
-            let log_in = Some(proto::v1::Provider { issuer: issuer.into(), ..Default::default() })
-                .filter(|_| !issuer.is_empty());
+            let log_in = (!issuer.is_empty())
+                .then_some(proto::v1::Provider { issuer: issuer.into(), ..Default::default() });
             let centre =
                 Centre { name: "main".into(), zone: zone.into(), log_in, ..Centre::default() };
             Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }

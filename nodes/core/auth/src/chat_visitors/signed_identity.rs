@@ -1,7 +1,7 @@
 //! Verifies the JSON Web Token (RFC 7519) with which a website vouches for a visitor.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use proto::v1::ChatTokenClaims;
 use serde_json::Value;
 use sha2::Sha256;

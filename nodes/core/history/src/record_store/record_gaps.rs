@@ -75,10 +75,8 @@ impl RecordGap {
     }
 
     fn decode(row: u64, bytes: &[u8]) -> Option<Self> {
-        let fields: Vec<u64> = bytes
-            .chunks_exact(8)
-            .filter_map(|field| Some(u64::from_be_bytes(field.try_into().ok()?)))
-            .collect();
+        let fields: Vec<u64> =
+            bytes.as_chunks::<8>().0.iter().map(|field| u64::from_be_bytes(*field)).collect();
         let [after, until, from_ms, until_ms] = fields.try_into().ok()?;
         Some(Self { after, until, from_ms, until_ms, pruned: row == PRUNED_ROW })
     }

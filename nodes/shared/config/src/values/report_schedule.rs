@@ -54,7 +54,7 @@ impl ReportSchedule {
             .ok()
             .and_then(|now| Timestamp::from_millisecond(now).ok())
             .unwrap_or_default();
-        let today = now.to_zoned(self.zone.clone()).date();
+        let today = now.to_zoned_datetime(self.zone.clone()).date();
         let latest = match self.every {
             ReportFrequency::Unspecified | ReportFrequency::Day => today,
             ReportFrequency::Week => {
@@ -104,7 +104,7 @@ impl ReportSchedule {
             // Convert the local time to a timestamp. A time that does not exist because daylight
             // saving starts is moved one hour later. A time that occurs twice because it ends
             // resolves to the first occurrence.
-            let at = date.at(hour, minute, 0, 0).to_zoned(self.zone.clone()).ok()?;
+            let at = date.at(hour, minute, 0, 0).to_zoned_datetime(self.zone.clone()).ok()?;
             u64::try_from(at.timestamp().as_millisecond()).ok()
         };
         Some(ReportPeriod {

@@ -163,14 +163,15 @@ enum OpenYamlCollection {
 impl YamlTreeBuilder {
     fn handle_event(&mut self, event: Event<'_>, line: u32) {
         match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                self.reject_anchor_and_tag(anchor, tag.is_some(), line);
-                let null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
+            Event::Scalar { value: text, style, anchor_id, tag, .. } => {
+                self.reject_anchor_and_tag(anchor_id, tag.is_some(), line);
+                let null = matches!(style, ScalarStyle::Plain { .. })
+                    && matches!(&*text, "" | "~" | "null");
                 let value =
                     if null { YamlValue::Null } else { YamlValue::Text(to_nfc(text.into_owned())) };
                 self.attach(YamlNode { line, value });
             }
-            Event::Alias(_) | Event::UnresolvedAlias(_) => {
+            Event::Alias { .. } | Event::UnresolvedAlias { .. } => {
                 self.push_error(
                     line,
                     "YAML aliases (*name) are not supported",
@@ -178,19 +179,19 @@ impl YamlTreeBuilder {
                 );
                 self.attach(YamlNode { line, value: YamlValue::Invalid });
             }
-            Event::SequenceStart(_, anchor, tag) => {
-                self.reject_anchor_and_tag(anchor, tag.is_some(), line);
+            Event::SequenceStart { anchor_id, tag, .. } => {
+                self.reject_anchor_and_tag(anchor_id, tag.is_some(), line);
                 if self.open.is_empty() && !self.in_document_list {
                     self.in_document_list = true;
                 } else {
                     self.open.push(OpenYamlCollection::List { line, items: Vec::new() });
                 }
             }
-            Event::MappingStart(_, anchor, tag) => {
-                self.reject_anchor_and_tag(anchor, tag.is_some(), line);
+            Event::MappingStart { anchor_id, tag, .. } => {
+                self.reject_anchor_and_tag(anchor_id, tag.is_some(), line);
                 self.open.push(OpenYamlCollection::Map { line, entries: Vec::new(), key: None });
             }
-            Event::SequenceEnd | Event::MappingEnd => match self.open.pop() {
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => match self.open.pop() {
                 Some(OpenYamlCollection::List { line, items }) => {
                     self.attach(YamlNode { line, value: YamlValue::List(items) })
                 }

@@ -60,7 +60,7 @@ impl<'a> CalendarZones<'a> {
             && let Some(name) = &property.zone
         {
             let zone = self.resolve(name, budget)?;
-            value.form = TimeForm::Zoned(zone.unwrap_or_else(|| self.centre.clone()));
+            value.form = TimeForm::ZonedDateTime(zone.unwrap_or_else(|| self.centre.clone()));
         }
         Ok(value)
     }
@@ -68,10 +68,13 @@ impl<'a> CalendarZones<'a> {
     /// Returns the clock time of `value` on another clock.
     pub(super) fn convert(&self, value: &DateValue, to: &TimeForm) -> i64 {
         let unix = match (&value.form, to) {
-            (TimeForm::Date | TimeForm::Floating, _) | (TimeForm::Zoned(_), TimeForm::Date) => {
+            (TimeForm::Date | TimeForm::Floating, _)
+            | (TimeForm::ZonedDateTime(_), TimeForm::Date) => {
                 return value.clock;
             }
-            (TimeForm::Zoned(from), TimeForm::Zoned(to)) if Rc::ptr_eq(from, to) => {
+            (TimeForm::ZonedDateTime(from), TimeForm::ZonedDateTime(to))
+                if Rc::ptr_eq(from, to) =>
+            {
                 return value.clock;
             }
             // Programs that must write a date as a UTC time append either 000000Z or 235959Z to it,
@@ -80,11 +83,11 @@ impl<'a> CalendarZones<'a> {
                 return value.clock;
             }
             (TimeForm::Utc, _) => value.clock,
-            (TimeForm::Zoned(zone), _) => zone.to_unix_seconds(value.clock),
+            (TimeForm::ZonedDateTime(zone), _) => zone.to_unix_seconds(value.clock),
         };
         match to {
             TimeForm::Utc => unix,
-            TimeForm::Zoned(zone) => unix + zone.offset(unix),
+            TimeForm::ZonedDateTime(zone) => unix + zone.offset(unix),
             TimeForm::Date | TimeForm::Floating => unix + self.home.offset(unix),
         }
     }
@@ -92,7 +95,7 @@ impl<'a> CalendarZones<'a> {
     /// Returns the clocks on which an event in `form` may last from midnight to midnight.
     pub(super) fn day_clocks(&self, form: &TimeForm) -> impl Iterator<Item = TimeForm> + use<> {
         let own = (!matches!(form, TimeForm::Utc)).then(|| form.clone());
-        own.into_iter().chain([self.centre.clone(), self.home.clone()].map(TimeForm::Zoned))
+        own.into_iter().chain([self.centre.clone(), self.home.clone()].map(TimeForm::ZonedDateTime))
     }
 
     /// Returns the names of the zones that were used but are not defined.

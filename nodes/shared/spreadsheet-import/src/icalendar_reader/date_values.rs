@@ -24,7 +24,7 @@ pub(super) enum TimeForm {
     /// A local time without a time zone.
     Floating,
     Utc,
-    Zoned(Rc<TimeZone>),
+    ZonedDateTime(Rc<TimeZone>),
 }
 
 impl DateValue {

@@ -85,7 +85,7 @@ impl Periods {
 
     fn midnight_ms(&self, days_since_first: i32) -> Option<u64> {
         let day = self.first_day.checked_add(Span::new().try_days(days_since_first).ok()?).ok()?;
-        let midnight = day.to_zoned(self.zone.clone()).ok()?;
+        let midnight = day.to_zoned_datetime(self.zone.clone()).ok()?;
         Some(u64::try_from(midnight.timestamp().as_millisecond()).unwrap_or(0))
     }
 }

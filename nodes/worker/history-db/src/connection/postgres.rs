@@ -125,7 +125,7 @@ impl PostgresConnection {
         let running = commands.iter().zip(prepared).map(|(it, prepared)| self.send(it, prepared));
         let mut results = Vec::new();
         for (command, result) in commands.iter().zip(join_all(running).await) {
-            results.extend(Some(result?).filter(|_| command.output != Output::Setting));
+            results.extend((command.output != Output::Setting).then_some(result?));
         }
         Ok(results)
     }

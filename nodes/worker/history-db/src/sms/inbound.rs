@@ -88,7 +88,7 @@ impl SmsTransaction<'_> {
             return Ok(());
         };
         let is_answered = message.is_answered || is_answered_by_provider(text, &provider);
-        self.act_on_intent(&stored, intent, Some(&provider).filter(|_| !is_answered)).await?;
+        self.act_on_intent(&stored, intent, (!is_answered).then_some(&provider)).await?;
         self.changed.push(stored);
         Ok(())
     }

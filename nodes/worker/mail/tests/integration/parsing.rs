@@ -92,6 +92,22 @@ fn character_set_is_guessed_if_it_is_missing_or_wrong() {
     }
 }
 
+/// Stored fingerprints depend on this reading of a subject, although agents see a better one.
+#[test]
+fn fingerprint_reads_each_encoded_word_of_the_subject_alone() {
+    for (subject, shown, hashed) in [
+        ("Re:=?utf-8?Q?Gr=C3=BC=C3=9Fe?=!", "Re:Grüße!", "Re: Grüße !"),
+        ("=?utf-8?Q?Gr=C3?=\r\n =?utf-8?Q?=BC=C3=9Fe?=", "Grüße", "Gr\u{fffd}\u{fffd}ße"),
+        ("=?utf-8?B?SGVsbG8?=", "Hello", "Hel"),
+        ("Why =? so\r\n\tlate", "Why =? so late", "Why =? so late"),
+    ] {
+        let [email, plain] = [subject, hashed].map(|subject| {
+            mail::parse(format!("Subject: {subject}\r\n\r\nText").as_bytes(), "inbox@example.com")
+        });
+        assert_eq!((&*email.subject, email.fingerprint), (shown, plain.fingerprint));
+    }
+}
+
 #[test]
 fn fingerprint_survives_a_migration_but_tells_emails_apart() {
     let id = "Message-ID: <1@example.net>\r\n";

@@ -112,7 +112,7 @@ mod tests {
     /// The expected value was computed with the Python package `standardwebhooks`.
     #[test]
     fn signature_matches_the_reference_library() {
-        let keys = [b'a', b'b'].map(|byte| hmac::Key::new(hmac::HMAC_SHA256, &[byte; 24]));
+        let keys = b"ab".map(|byte| hmac::Key::new(hmac::HMAC_SHA256, &[byte; 24]));
         assert_eq!(
             signatures(&keys, "msg_1", "1700000000", "{\"a\":\"ü\"}"),
             "v1,DWn3W60SBxAGN/jsfAvKR7CHLI0orWo7SUlafFykPks= v1,aYJMOO/H0eSgqlyT6lwKjXiaJmF1RF+yKYXEsI9tA4U="

@@ -176,7 +176,7 @@ pub(super) fn register(
     let challenge = exchange(1, "")?;
     let field = |name: &str| challenge.split(name).nth(1)?.split('"').nth(1);
     let (realm, nonce) = field("realm=").zip(field("nonce=")).with_context(|| challenge.clone())?;
-    let hash = |text: String| format!("{:x}", Md5::digest(text));
+    let hash = |text: String| format!("{:032x}", u128::from_be_bytes(Md5::digest(text).into()));
     let [ha1, ha2] = [format!("{user}:{realm}:{password}"), format!("REGISTER:{uri}")].map(hash);
     let response = hash(format!("{ha1}:{nonce}:00000001:1:auth:{ha2}"));
     let authorization = format!(

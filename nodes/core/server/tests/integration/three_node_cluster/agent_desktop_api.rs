@@ -66,10 +66,9 @@ leads: [day]
 /// node. To detect this, it adds a prompt with the name `marker` and polls each node for it.
 pub(super) async fn apply_and_sync(cluster: &ThreeNodeCluster, text: &str, marker: &str) {
     apply(cluster, &format!("{text}---\nkind: Prompt\nname: {marker}\ntext: hello\n")).await;
-    for index in 0..3 {
+    for node in &cluster.nodes[..3] {
         wait_until("the node has the new configuration", async || {
-            let channel =
-                Channel::from_shared(format!("http://{}", cluster.nodes[index].endpoint)).ok()?;
+            let channel = Channel::from_shared(format!("http://{}", node.endpoint)).ok()?;
             let mut prompt_client = SoundsClient::new(channel.connect().await.ok()?);
             let known =
                 prompt_client.list_prompts(ListPromptsRequest::default()).await.ok()?.into_inner();

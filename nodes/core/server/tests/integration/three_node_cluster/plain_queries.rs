@@ -9,7 +9,6 @@ use proto::v1::{
     WorkerHello, WorkerMessage, forecasts_client::ForecastsClient, history_client::HistoryClient,
     transcripts_client::TranscriptsClient, worker_message, workers_client::WorkersClient,
 };
-use tokio_stream::StreamExt as _;
 
 use super::{
     agent_desktop_api::apply_and_sync,

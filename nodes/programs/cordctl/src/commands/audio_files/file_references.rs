@@ -35,15 +35,15 @@ pub(super) fn find(text: &str) -> Vec<(Range<usize>, FileReference)> {
     let mut open: Vec<Option<OpenMapping>> = Vec::new();
     for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
         match event {
-            Event::MappingStart(..) => open.push(Some(OpenMapping::default())),
-            Event::SequenceStart(..) if !open.is_empty() => open.push(None),
-            Event::MappingEnd | Event::SequenceEnd => {
+            Event::MappingStart { .. } => open.push(Some(OpenMapping::default())),
+            Event::SequenceStart { .. } if !open.is_empty() => open.push(None),
+            Event::MappingEnd { .. } | Event::SequenceEnd { .. } => {
                 let closed = open.pop().flatten().filter(|it| it.is_prompt && open.is_empty());
                 found.extend(closed.into_iter().flat_map(|document| document.references));
                 end_value(&mut open);
             }
-            Event::Alias(_) => end_value(&mut open),
-            Event::Scalar(value, ..) => {
+            Event::Alias { .. } => end_value(&mut open),
+            Event::Scalar { value, .. } => {
                 read_scalar(&mut open, &value, span.byte_range().unwrap_or_default());
             }
             _ => {}

@@ -47,6 +47,7 @@ pub(super) struct TlsSocket(tokio_rustls::client::TlsStream<Socket>);
 impl TlsHandshake {
     pub(super) fn new(settings: &TlsSettings, host: &str) -> Result<Self, Error> {
         let files = CertificateFiles::read(settings)?;
+        #[expect(deprecated, reason = "`ring` builds without cmake")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let verifier = Verifier {
             trusted: files.trusted,

@@ -91,7 +91,7 @@ fn respond(state: &mut EngineState, form: &[u8]) -> Response {
     let clip = audio::parse_stored_wav(&form[start..start + 8 + size as usize]);
     let clip = clip.expect("the file is valid");
     let mut heard: Vec<(&str, Range<usize>)> = Vec::new();
-    for (index, block) in clip.samples().chunks_exact(BLOCK_MS * 8).enumerate() {
+    for (index, block) in clip.samples().as_chunks::<{ BLOCK_MS * 8 }>().0.iter().enumerate() {
         let block_ms = index * BLOCK_MS..(index + 1) * BLOCK_MS;
         for (period, text) in TONES {
             match heard.last_mut() {
