@@ -22,7 +22,7 @@ async function onlyListedOriginsGetCors() {
   assert.equal((await post('offline/session', '')).http, 404, 'an e-mail inbox has no chat');
 }
 
-/** @param {Awaited<ReturnType<import('./chat-website.mjs').startAnna>>} anna */
+/** @param {Awaited<ReturnType<typeof import('./chat-website.mjs').startAnna>>} anna */
 async function visitorReachesOnlyTheirOwnMessages(anna) {
   const start = async (/** @type {string} */ text) => {
     const { token } = await post('website/session', '');

@@ -31,7 +31,7 @@ await runScenario(async () => {
     assert.fail(`the browser uses ${codecs.join(' and ')} instead of ${codec}`);
   }
 
-  /** Checks that Anna and a party hear each other, with this codec on her leg. @param {keyof TONES} party @param {string} codec */
+  /** Checks that Anna and a party hear each other, with this codec on her leg. @param {keyof typeof TONES} party @param {string} codec */
   async function talksTo(party, codec) {
     await requestStep(`${party} talks`);
     await hears(anna, TONES[party]);
