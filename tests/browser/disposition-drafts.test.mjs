@@ -53,6 +53,15 @@ test('text typed during a save is saved afterwards, to the same call', async (co
   assert.equal(isSaved(store.drafts.get('0a')), true);
 });
 
+test("a late refresh of an earlier call does not displace the current call's form", async () => {
+  const store = await withCalls('0a', '0b');
+  void store.load('0a');
+  store.prune([]);
+  await respond(loaded('0a'));
+  store.prune([]);
+  assert.deepEqual([...store.drafts.keys()], ['0b']);
+});
+
 test("another tab's changes appear, and only this tab's changes are sent", async () => {
   const store = await withCalls('0a');
   store.edit('0a', { disposition: 'Solved', answers: { order: ' 19,90' } }, SAVE_DELAY_MS);

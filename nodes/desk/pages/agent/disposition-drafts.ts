@@ -106,11 +106,13 @@ export class DispositionDrafts extends EventTarget {
   /** Adds or refreshes a call's draft, if the call accepts a disposition. An empty `wantedCall` means the agent's latest call. */
   async load(wantedCall: string, known?: KnownCall): Promise<void> {
     const number = ++this.#loads;
+    const isRefresh = this.drafts.has(wantedCall);
     if (this.#firstCurrentLoad.get(wantedCall) === Infinity) this.#postponedLoads.add(wantedCall);
     const reply = await rpc('Desk/GetDisposition', { call: wantedCall }).catch(() => undefined);
     // If the server is unreachable, the agent can still write a note, which is saved later.
     const call = reply?.call ?? wantedCall;
-    if (!call) return;
+    // A draft that was removed in the meantime would return as the latest, and displace the current call's.
+    if (!call || (isRefresh && !known && !this.drafts.has(call))) return;
     let draft: Draft = { call, ...NEW_DRAFT, ...this.drafts.get(call), ...known };
     if (reply) draft = { ...draft, choices: reply.choices, isRequired: reply.required, fields: reply.fields };
     if (reply && number >= (this.#firstCurrentLoad.get(call) ?? 0)) {
