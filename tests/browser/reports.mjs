@@ -245,7 +245,7 @@ await runScenario(async () => {
 
   await asUser('aldo', '', async (page) => {
     await waitForRow(page, 'Logins, logouts and breaks', /^Anna Lindqvist Team North Logged in/);
-    assert.deepEqual(await tabs(page).allInnerTexts(), ['Agent activity', 'Categories', 'Call quality', 'Saved']);
+    assert.deepEqual(await tabs(page).allInnerTexts(), ['Agent activity', 'Categories', 'Call quality', 'Suggestions', 'Saved']);
     await choose(page, 'Agent', 'Anna Lindqvist');
     await page.getByRole('rowheader', { name: 'boris' }).first().waitFor({ state: 'detached' });
   });

@@ -69,8 +69,12 @@ function Desk(): VNode {
         {can(session, 'Agents/SetMobileForwarding') && <ForwardingCard />}
       </div>
       <div class="stack">
-        {agent && calls.length ? <>{calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}</> : !hasText && <NoActiveCall agent={agent} />}
-        {transcribedCalls.map((call) => <CallAssist key={call.call} call={call} isOwn />)}
+        {agent && calls.length ? (
+          <>
+            {calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}
+            {transcribedCalls.map((call) => <CallAssist key={call.call} call={call} isOwn />)}
+          </>
+        ) : !hasText && <NoActiveCall agent={agent} />}
         {canWork && <DispositionForms agent={agent} calls={calls} recentCalls={recentCalls.data ?? []} />}
         {agent && hasText && <AgentConversations agent={agent} />}
         {agent && <Callbacks agent={agent} canPickUp={canPickUp} />}

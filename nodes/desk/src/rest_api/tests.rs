@@ -97,8 +97,9 @@ fn routes_are_unambiguous_and_open_to_users() {
         let is_for_users = policy.roles.contains(&rpc_policies::Role::Admin);
         assert!(is_for_users && !policy.certificate_only, "{}", route.id);
         let is_audited = !matches!(policy.audit, rpc_policies::Audit::None);
-        // A message is its own record, because it names its author.
-        let is_message = route.rpc.output().name() == "MessageReceipt";
+        // A message or a summary is its own record, because it names its author.
+        let is_message = ["MessageReceipt", "SuggestedSummary", "ContactSummary"]
+            .contains(&route.rpc.output().name());
         assert_eq!(
             is_audited || is_message,
             route.method != Method::GET,

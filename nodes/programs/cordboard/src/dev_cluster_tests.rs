@@ -34,8 +34,8 @@ fn children_inherit_only_the_speech_engine_flag_variables() {
     for flag in flags.iter().flat_map(|role| role.get_arguments()) {
         let is_engine = flag
             .get_long()
-            .is_some_and(|name| name.starts_with("tts-") || name.starts_with("stt-"));
-        assert_eq!(flag.get_env().map(is_not_inherited), Some(!is_engine), "{flag}");
+            .is_some_and(|name| ["tts-", "stt-", "llm-"].iter().any(|it| name.starts_with(it)));
+        assert_eq!(flag.get_env().map(is_not_inherited), Some(!is_engine), "{}", flag.get_id());
     }
     assert!(
         !is_not_inherited(OsStr::new("CORDBOARD_LOG")) && !is_not_inherited(OsStr::new("HOME"))

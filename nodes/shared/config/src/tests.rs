@@ -177,7 +177,7 @@ addresses: [10.0.0.1/8, nowhere, 10.0.0.0/33]
 centre.yaml:3: Queue support: strategy: unknown value "fastest" (allowed: longest-idle, round-robin, linear, fewest-calls, least-talk, least-occupied, most-skilled, random, weighted-random, ring-all, progressive, external)
 centre.yaml:4: Queue support: ring_seconds: "900" is out of range (allowed: 1 to 300)
 centre.yaml:5: Queue support: wrap_up_seconds: "soon" is not a whole number (allowed: 0 to 86400)
-centre.yaml:6: Queue support: colour: unknown field (allowed: kind, name, title, tenant, unit, PLAIN, window, steps, chooser, tiers, skills, mail_to, script, screen_pop, script_fields, sticky, callback, overflow, join, leave, closed, keys, announcements, alerts)
+centre.yaml:6: Queue support: colour: unknown field (allowed: kind, name, title, tenant, unit, PLAIN, window, steps, chooser, tiers, skills, mail_to, script, screen_pop, script_fields, disposition_examples, sticky, callback, overflow, join, leave, closed, keys, announcements, alerts)
 centre.yaml:9: Agent: name: "anna b" is not a valid name (allowed: 1 to 64 letters, digits and . _ - +)
 centre.yaml:10: Agent: contact: "tel:123" is not a SIP URI: the address must start with sip: (allowed: sip:USER@IP or sip:USER@IP:PORT, optionally with ;transport=udp or ;transport=tcp)
 centre.yaml:11: Agent: queues[2].name: "support" is listed twice (allowed: each queue once)

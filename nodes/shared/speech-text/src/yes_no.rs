@@ -103,7 +103,8 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
 
 /// Returns true if all words of a clause that are no part of an answer are courtesies.
 fn is_courtesy(clause: &[Word], expressions: &[(Kind, usize)], language: Language) -> bool {
-    let (mut position, mut courtesy_end) = (0, 0);
+    let mut position = 0;
+    let mut courtesy_end = 0;
     expressions.iter().all(|(kind, length)| {
         let courtesy = language.vocabulary().courtesies.match_length(&clause[position..]);
         courtesy_end = courtesy_end.max(position + courtesy.unwrap_or(0));
@@ -174,6 +175,7 @@ fn classify(mut clause: &[Word], language: Language) -> Vec<(Kind, usize)> {
         (&vocabulary.doubt, Kind::Doubt),
         (&vocabulary.objections, Kind::Objection),
     ];
+
     let mut kinds = Vec::new();
     while let Some(first) = clause.first() {
         let longest = (lists.iter())

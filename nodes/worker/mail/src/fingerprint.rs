@@ -49,7 +49,8 @@ fn to_fingerprint(hash: Sha256) -> String {
 /// Decodes each encoded word (RFC 2047) alone, and puts a space between it and adjacent text.
 /// Stored fingerprints contain the subject in this form, which is not the one that agents see.
 fn decode_word_by_word(mut rest: &str) -> String {
-    let (mut decoded, mut follows_text) = (String::new(), false);
+    let mut decoded = String::new();
+    let mut follows_text = false;
     while !rest.is_empty() {
         let word = find_encoded_word(rest).unwrap_or(rest.len()..rest.len());
         let lines = rest[..word.start].lines().map(str::trim_ascii);

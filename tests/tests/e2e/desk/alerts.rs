@@ -73,7 +73,7 @@ fn alert_is_announced_once_across_a_leader_failover() -> anyhow::Result<()> {
         "tenant": "main", "call_id": null, "queue": "billing", "agent": null,
         "metric": "waiting-calls", "severity": "critical", "value": 2, "threshold": 2,
         "raised_at": events[0]["data"]["raised_at"],
-        "emergency_number": null, "location": null, "callback_number": null,
+        "emergency_number": null, "location": null, "callback_number": null, "categories": null,
     });
     ensure!(events[1]["data"] == expected, "{events:?}");
 

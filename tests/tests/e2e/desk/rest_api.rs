@@ -470,7 +470,8 @@ fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> any
     api.expect(200, "POST /webhooks/crm/enable")?;
     // Every list works without parameters, as JSON and in its other format.
     for (method, path, operation) in api.operations() {
-        if method == "GET" && !path.contains('{') {
+        let needs_contact = ["/suggested-replies", "/summaries"].contains(&path);
+        if method == "GET" && !path.contains('{') && !needs_contact {
             api.expect(200, &format!("GET {path}"))?;
             if operation["responses"]["200"]["content"].get("text/csv").is_some() {
                 api.expect(200, &format!("GET {path}?format=csv"))?;
@@ -695,6 +696,8 @@ fn read_as_another_tenant(
         let url = url.replace("{conversation_id}", conversation);
         let url =
             url.replace("/messages/{number}/attachments/{index}", "/messages/1/attachments/0");
+        let url = url.replace("/suggested-replies", "/suggested-replies?call_id={call_id}");
+        let url = url.replace("/summaries", "/summaries?call_id={call_id}");
         let url = url.replace("{flow}", "night").replace("{queue}", "support");
         let url = url.replace("/recordings/{id}", &format!("/recordings/{recording}"));
         let reply =

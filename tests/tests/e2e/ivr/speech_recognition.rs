@@ -103,7 +103,7 @@ fn callers_are_routed_by_speech_despite_faults() -> anyhow::Result<()> {
         ["billing", "support"].map(|queue| cluster.queued_callers(queue).ok().map(|all| all.len()));
     ensure!(queued == [Some(9), Some(2)], "{queued:?}");
     let (_, metrics) = http_client::get(cluster.http_address("g1")?, "/metrics", DEFAULT_TIMEOUT)?;
-    for (outcome, count) in [("match", 3), ("uncertain", 2), ("no-speech", 1), ("engine-failed", 4)]
+    for (outcome, count) in [("match", 3), ("uncertain", 2), ("no-speech", 1), ("engine-failed", 5)]
     {
         let line =
             format!("cordboard_gateway_speech_recognitions_total{{outcome=\"{outcome}\"}} {count}");
@@ -190,6 +190,9 @@ fn negated_match_is_confirmed_by_speech(call: &SpeechCall<'_>) -> anyhow::Result
 }
 
 fn failed_engine_leads_to_otherwise_without_keys(call: &SpeechCall<'_>) -> anyhow::Result<()> {
+    call.interrupt(SENTENCE)?;
+    call.wait_for_request()?;
+    call.hears("the repeated question", QUESTION_HZ)?;
     call.caller.rtp.say(&synthesise(SENTENCE)?);
     call.hears("the support queue", SUPPORT_HZ)
 }

@@ -109,9 +109,9 @@ fn count(transcript: &Value, part: &str) -> usize {
 
 /// Follows a transcript with long polls until it has a sentence so many times.
 fn follow(api: &ConversationClient, call: &str, part: &str, times: usize) -> anyhow::Result<Value> {
-    let mut last = json!({ "revision": "" });
+    let mut last = json!({});
     let found = wait_for(&format!("{part:?} is said {times} times"), || {
-        let revision = last["revision"].as_str().unwrap_or_default();
+        let revision = last["revision"].as_str().filter(|it| !it.is_empty()).unwrap_or("none");
         last = api
             .get(&format!("/calls/{call}/live-transcript?wait_seconds=5&revision={revision}"))
             .ok()?;
@@ -166,7 +166,7 @@ fn calls_are_transcribed_live_through_failures_and_a_transfer() -> anyhow::Resul
     it.cluster.kill("w1")?;
     it.cluster.restart("w1")?;
     let transferred =
-        it.cluster.query(&["--tenant", "main", "call", "transfer", &call, "--queue", "back"]);
+        it.cluster.query(&["--tenant", "main", "call", "transfer", &call, "anna", "queue:back"]);
     transferred.context("the transfer failed")?;
     keep_talking(&it.boris, &it.boris.wait_for_new_call(0)?.id)?;
     let shown = follow(&petra, &call, "take over", 1)?;
@@ -274,7 +274,7 @@ fn conversation_gets_suggestions_from_redacted_text_and_its_agent_confirms_them(
     })
     .with_context(|| format!("{:?}", api.get("/reports/suggestions")))?;
 
-    fixture.cluster.query(&["forget", "--external-id", "kim", "--yes"])?;
+    fixture.cluster.query(&["forget", "--customer-id", "kim", "--yes"])?;
     ensure!(api.get("/reports/suggestions")?["rows"] == json!([]));
     Ok(())
 }

@@ -167,7 +167,8 @@ fn scopes_of_agents() -> Vec<Scope> {
         ScopeAccess::AnyOf(any) => any.last().copied(),
         ScopeAccess::AnyToken | ScopeAccess::UnscopedOnly => None,
     });
-    scopes.collect()
+    // Agents read only the transcripts of their own calls, which they can also hear.
+    scopes.filter(|scope| *scope != Scope::Transcripts).collect()
 }
 
 /// Returns a changed setting that decides who can log in, or act as a logged-in user.

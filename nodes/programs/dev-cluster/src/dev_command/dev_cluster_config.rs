@@ -111,6 +111,7 @@ pub(crate) async fn apply(
         }
         return Ok(DemoContent::default());
     }
+
     // Fetch the current configuration. If no simulated phones run, only its version number is
     // needed, so ask for just the `Centre` documents to keep the response small.
     let current = get_documents(&mut admin, if demo.is_some() { "" } else { "Centre" }).await?;

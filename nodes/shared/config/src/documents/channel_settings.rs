@@ -26,7 +26,7 @@ const TEXT_FIELDS: [&str; 5] = [
 ];
 
 /// The fields that queues of all channels have. Every other field applies only to calls.
-const COMMON_FIELDS: [&str; 32] = [
+const COMMON_FIELDS: [&str; 33] = [
     "name",
     "channel",
     "strategy",
@@ -59,6 +59,7 @@ const COMMON_FIELDS: [&str; 32] = [
     "script",
     "dispositions",
     "require_disposition",
+    "disposition_examples",
 ];
 
 /// The strategies that neither ring several agents nor compare figures of calls.

@@ -153,7 +153,8 @@ fn without_closing<'a>(mut words: &'a [Word], phrases: &FreeTextWords) -> &'a [W
 /// Returns the words as they are written, with each spelled word in the place of the one that it
 /// spells. In "Ann Smith, that is S-M-Y-T-H", the clause before the letters is dropped too.
 fn with_spelling(text: &str, words: &[Word], vocabulary: &Vocabulary) -> String {
-    let (mut kept, mut rest) = (Vec::<WrittenWord>::new(), words);
+    let mut kept = Vec::<WrittenWord>::new();
+    let mut rest = words;
     while let [word, tail @ ..] = rest {
         let Some((spelled, length)) = spelling::read(text, rest, vocabulary.language) else {
             kept.push(WrittenWord::of(text, word));

@@ -13,6 +13,8 @@ use crate::{
 const LETTERS_MIN: usize = 3;
 /// A spelled word corrects a spoken one that is at least this similar.
 const SIMILARITY_MIN: f64 = 0.5;
+/// The same for words with the same initial, such as "Burke" and "Berg".
+const SAME_INITIAL_SIMILARITY_MIN: f64 = 0.39;
 /// No word is longer, which bounds the cost of comparing them.
 const LETTERS_MAX: usize = 64;
 
@@ -56,12 +58,14 @@ enum Gap {
 
 /// Returns what is spelled at the start of `words`, and the number of those words.
 pub(super) fn read(text: &str, words: &[Word], language: Language) -> Option<(Spelled, usize)> {
-    let (mut letters, mut length) = (Vec::<Letters>::new(), 0);
+    let mut letters = Vec::<Letters>::new();
+    let mut length = 0;
     while letters.len() < LETTERS_MAX {
         let space = language.vocabulary().spelling_spaces.match_length(&words[length..]);
         let start = length + space.filter(|_| length > 0).unwrap_or(0);
         let Some((found, count)) = read_letters(text, &words[start..], language) else { break };
-        let (first, last) = (&words[start], &words[start + count - 1]);
+        let first = &words[start];
+        let last = &words[start + count - 1];
         let between = letters.last().and_then(|it| text.get(it.range.end..first.range.start));
         let gap = match between {
             _ if start > length => Gap::Spoken,
@@ -162,9 +166,11 @@ fn correct(said: &mut [WrittenWord], spelled: &str) -> bool {
     let pairs =
         lower.windows(2).enumerate().map(|(at, pair)| (similarity(&pair.concat(), spelled), at, 2));
     let best = pairs.chain(single).max_by(|one, other| one.0.total_cmp(&other.0));
-    let Some((_, at, count)) = best.filter(|(score, ..)| *score >= SIMILARITY_MIN) else {
-        return false;
+    let is_similar = |(score, at, _): &(f64, usize, usize)| {
+        let has_same_initial = lower[*at].chars().next() == spelled.chars().next();
+        *score >= if has_same_initial { SAME_INITIAL_SIMILARITY_MIN } else { SIMILARITY_MIN }
     };
+    let Some((_, at, count)) = best.filter(is_similar) else { return false };
 
     let fit = |split: &usize| {
         similarity(&lower[at], &spelled[..*split]) + similarity(&lower[at + 1], &spelled[*split..])

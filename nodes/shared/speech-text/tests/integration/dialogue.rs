@@ -198,7 +198,8 @@ fn choice_is_named_by_its_words_or_its_position() {
         "juice: Juice, please | the second one | two | number 2
          juice?: not water, juice | not water but juice
          no ice: No ice | three
-         -: not water | anything but water | four | just a second | not the second one",
+         -: not water | anything but water | four | not the second one
+         !wait: just a second",
     );
     check(&choices(["2", "6", "12"]), "2: two | the first\n12: twelve\n-: three");
 }

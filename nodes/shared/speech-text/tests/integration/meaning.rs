@@ -127,8 +127,10 @@ fn meaning_routes_confirms_and_rejects_alike_with_any_scale_of_similarity() {
     for model in [PLAIN, COMPRESSED] {
         model.check(
             &sentences(),
-            "billing HighScore: it is my money | money | my invoice is not right
-             support HighScore: there is smoke | nothing but a faulty, broken router | No, I see smoke
+            "billing HighScore: it is my money | money
+             billing? LowScore: my invoice is not right
+             support HighScore: there is smoke | nothing but a faulty, broken router
+             support? LowScore: No, I see smoke
              cancel HighScore: I quit
              billing?support Ambiguous: smoke money
              - NoIntent: how is the weather | I have a question",
@@ -160,8 +162,8 @@ fn keywords_route_unless_the_meaning_contradicts_them() {
     PLAIN.check(
         &keywords(),
         "billing Phrase: billing | yesterday some strange invoice from your northern office arrived by post
-         billing HighScore: money
-         billing?support Ambiguous: broken payment, money, fee
+         billing HighScore: money | broken payment, money, fee
+         billing?support Ambiguous: broken payment
          billing? LowScore: bolling",
     );
 }

@@ -5,7 +5,10 @@ use api_types::{
     v1::{HistoryQueryTask, SuggestionReport, SuggestionReportRow},
 };
 
-use crate::{Database, Error, columns, statement::Statement, visibility::call_agents};
+use crate::{
+    Database, Error, columns, migrations::ASSIST_SCHEMA, statement::Statement,
+    visibility::call_agents,
+};
 
 sql_row! {
     impl SuggestionReportRow {
@@ -20,6 +23,10 @@ sql_row! {
 }
 
 pub(crate) async fn run(db: &Database, task: &HistoryQueryTask) -> Result<SuggestionReport, Error> {
+    if db.schema_version().await? < ASSIST_SCHEMA {
+        return Ok(SuggestionReport::default());
+    }
+
     let mut statement = Statement::new(db, TenantName::new(&task.tenant));
     let mut conditions =
         vec![format!("s.created_ms >= {}", statement.bind(columns::duration(task.from_ms)))];

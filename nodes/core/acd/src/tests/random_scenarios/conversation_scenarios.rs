@@ -145,7 +145,7 @@ impl RandomScenario {
                 name: format!("i{number}"),
                 route: Some(InboxRoute {
                     queue: format!("q{queue}"),
-                    flow: self.text(&["", "", "", "", "f0", "menu"]),
+                    flow: self.text(&["", "", "", "f0", "menu", "menu"]),
                 }),
                 r#type: InboxType::Chat.into(),
                 priority: self.rng.u32(0..10),

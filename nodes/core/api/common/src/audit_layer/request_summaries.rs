@@ -323,12 +323,15 @@ mod tests {
             "PreviewSpeech",
             "ServerReflectionInfo",
         ];
-        // A conversation stores each message with its author and its time, and presence is not stored.
+        // A conversation stores each message with its author and its time, as a summary does.
+        // Presence is not stored.
         let messages = [
             "PostInboxMessage",
             "SendConversationMessage",
             "StartConversation",
             "ReportMessageDelivery",
+            "SuggestSummary",
+            "ReviewSummary",
             "SetTyping",
             "KeepTextClientAlive",
         ];

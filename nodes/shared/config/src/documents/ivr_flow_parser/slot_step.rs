@@ -49,8 +49,8 @@ pub(super) fn parse_slot(
         reject_ineffective(fields, "require-year", reason, allowed, diagnostics);
     }
     if question.slot_type() != SlotType::Time {
-        let (reason, allowed) = ("the step collects no time", "only with type: time");
-        reject_ineffective(fields, "day", reason, allowed, diagnostics);
+        let reason = "the step collects no time";
+        reject_ineffective(fields, "day", reason, "only with type: time", diagnostics);
     }
     if let Some(line) = fields.line_of("latest").filter(|_| is_empty_range(question)) {
         let problem = "the step would accept no value";

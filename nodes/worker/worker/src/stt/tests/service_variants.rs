@@ -30,7 +30,7 @@ async fn each_service_gets_its_key_in_the_configured_header() -> anyhow::Result<
     let (mut primary, stt_url) = deployment("audio/transcriptions").await;
     let (mut fallback, stt_fallback_url) = deployment("audio/transcriptions").await;
     let (mut embeddings, stt_embeddings_url) = deployment("embeddings").await;
-    let engine = configured(&SttConfig {
+    let config = SttConfig {
         stt_url,
         stt_key_file: Some(key.path().into()),
         stt_key_header: Some(AZURE_HEADER),
@@ -41,13 +41,15 @@ async fn each_service_gets_its_key_in_the_configured_header() -> anyhow::Result<
         stt_embeddings_key_file: Some(key.path().into()),
         stt_embeddings_key_header: Some(AZURE_HEADER),
         ..SttConfig::default()
-    })?;
+    };
+    let engine = configured(&config)?;
+    let matcher = config.embeddings(&direct_transport())?.expect("the flags select a service");
     let services = async {
         for service in [&mut primary, &mut fallback, &mut embeddings] {
             expect_key(service).await;
         }
     };
-    tokio::join!(Box::pin(engine.check()), services);
+    tokio::join!(Box::pin(engine.check()), Box::pin(matcher.check()), services);
 
     let (mut voice, speech_url) = deployment("audio/speech").await;
     let config = TtsConfig {
