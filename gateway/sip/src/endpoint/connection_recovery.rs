@@ -331,6 +331,11 @@ impl Endpoint {
         let only = contacts.first().filter(|(first, _)| {
             contacts.iter().all(|(contact, _)| contact == first) && !is_embedded(&dialog.target)
         });
+        // After a failover, the list lacks the failed gateway's phones and those that need no gateway.
+        let is_adopted = self.legs.get(&id).is_some_and(|leg| stale(leg));
+        let only = only.filter(|(contact, _)| {
+            may_be_same_phone(&dialog.target, contact.as_bytes(), is_adopted)
+        });
         let Some((contact, path)) = same.or(only) else { return };
         // This INVITE is never sent. It is built only to compute the route to the contact, so its
         // media is a placeholder.
@@ -432,6 +437,13 @@ impl Dialog {
 /// Returns whether a contact URI is that of Cordboard's embedded browser phone.
 fn is_embedded(contact: &[u8]) -> bool {
     contact.ends_with(b";embedded")
+}
+
+/// Returns false for contacts of two phones, of which the second would refuse the first one's dialog.
+/// A browser's contact has no IP address (RFC 7118), and a phone keeps its own during a failover.
+fn may_be_same_phone(one: &[u8], other: &[u8], is_failover: bool) -> bool {
+    let [one, other] = [one, other].map(|uri| Uri::parse(uri).and_then(|uri| uri.ip));
+    if is_failover { one == other } else { one.is_some() == other.is_some() }
 }
 
 /// Returns whether two contact URIs have the same user, IP address and port.

@@ -70,6 +70,22 @@ fn other_contact_is_used_only_if_the_agent_has_one_phone() {
 }
 
 #[test]
+fn call_of_a_phone_that_needs_no_gateway_is_not_offered_to_the_agents_other_phone() {
+    for other in ["sip:491234@f3kq.invalid;transport=ws", "sip:491234@198.51.100.3:5060"] {
+        let (leg, _, mut harness) = adopt_established(false);
+        harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
+        harness.drain();
+        let reinvite = harness.expect_sent("INVITE ");
+
+        let contacts = [contact_with_path(other, "<sip:192.0.2.8;lr>")];
+        harness.endpoint.offer_contacts(harness.now, leg, &contacts);
+        harness.drain();
+        harness.expect_nothing_sent();
+        accept_reinvite(&mut harness, leg, &reinvite);
+    }
+}
+
+#[test]
 fn unreachable_phone_is_retried_for_25_seconds() {
     let (leg, _, mut harness) = adopt_established(false);
     harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
