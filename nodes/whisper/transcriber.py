@@ -136,7 +136,7 @@ def _decode(wav: bytes, seconds_max: int) -> np.ndarray:
     frames, seconds = [], 0.0
     try:
         # The format is fixed, because FFmpeg would also accept a playlist and open the files that it names.
-        with av.open(io.BytesIO(wav), mode="r", format="wav", metadata_errors="ignore") as container:
+        with av.open(io.BytesIO(wav), mode="r", format="wav") as container:
             for frame in container.decode(audio=0):
                 seconds += frame.samples / frame.sample_rate
                 if seconds > seconds_max + 1:
