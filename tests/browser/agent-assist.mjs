@@ -26,6 +26,8 @@ await runScenario(async () => {
   await requestStep('the engine fails');
   await waitVisible(transcript.getByText('the speech-to-text engine is failing'));
   await nora.getByLabel('Note').fill('My own words');
+  await requestStep('the engine recovers');
+  await transcript.getByText('The transcript is delayed').waitFor({ state: 'detached' });
   await requestStep('the customer hangs up');
 
   const summary = nora.getByRole('group', { name: 'Suggested summary' });

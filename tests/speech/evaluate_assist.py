@@ -6,6 +6,7 @@ missed.
 """
 
 import argparse
+import http.client
 import http.cookiejar
 import json
 import random
@@ -13,6 +14,7 @@ import shlex
 import subprocess
 import sys
 import time
+import urllib.error
 import urllib.request
 import uuid
 from pathlib import Path
@@ -27,6 +29,22 @@ COVERED, UNCOVERED = 5, 45
 DISPOSITIONS_RIGHT_MIN, REPLIES_RIGHT_MIN, FALSE_SUGGESTIONS_MAX = 0.85, 0.65, 0.10
 NAME, SECRET = "evaluation", "evaluation-secret"
 POLLS_MAX = 600
+
+
+def open_within_rate_limit(
+    opener: urllib.request.OpenerDirector, request: urllib.request.Request
+) -> http.client.HTTPResponse:
+    """Repeats a request that is refused because the script is faster than an agent may be."""
+    for _ in range(POLLS_MAX):
+        try:
+            response: http.client.HTTPResponse = opener.open(request)
+        except urllib.error.HTTPError as error:
+            if error.code != http.HTTPStatus.TOO_MANY_REQUESTS:
+                raise
+            time.sleep(0.2)
+        else:
+            return response
+    raise TimeoutError(request.full_url)
 
 
 class Centre:
@@ -86,7 +104,7 @@ class Centre:
         request = urllib.request.Request(
             f"{self._desk}/api/{path}", None if body is None else json.dumps(body).encode(), headers
         )
-        with (urllib.request.build_opener() if has_token else self._opener).open(request) as response:
+        with open_within_rate_limit(urllib.request.build_opener() if has_token else self._opener, request) as response:
             result: dict[str, Any] = json.load(response)
         return result
 

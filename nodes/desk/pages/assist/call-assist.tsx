@@ -32,8 +32,8 @@ export default function CallAssist({ call, isOwn }: { call: DeskCall, isOwn: boo
         <h2>{t.liveTranscript}</h2>
         {categories.map((category) => <span key={category} class="badge info">{names.of('Category', category)}</span>)}
       </header>
-      {(error ?? problem) && <p class="warning-box" role="status">{t.delayed} <small>{problem}</small></p>}
-      {isAssisted && firstAgent && firstAgent !== session.name && <HandoverSummary source={source} />}
+      {(error ?? problem) && <p class="warning-box" role="status">{t.delayed} <small>({problem})</small></p>}
+      {isAssisted && firstAgent && firstAgent !== session.name && <HandoverSummary key={call.agent} source={source} />}
       {segments.length > 0 ? <Segments segments={segments} /> : <p class="muted">{t.nothingSaid}</p>}
       {segments.length > 0 && <small class="muted">{transcript?.has_gaps && t.hasGaps} {segments.at(-1)?.text.includes('[redacted]') && t.numbersLater}</small>}
       {isAssisted && <SuggestedReplies source={source} request={segments.findLast(({ speaker }) => speaker === 'customer')?.offset_ms} />}

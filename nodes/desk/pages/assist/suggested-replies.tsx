@@ -26,7 +26,7 @@ export function SuggestedReplies({ source: { call_id, conversation_id }, request
     return () => { isCurrent = false; };
   }, [call_id, conversation_id, request, isConfigured]);
 
-  if (problem) return <p class="muted" role="status">{t.noSuggestions} <small>{problem}</small></p>;
+  if (problem) return <p class="muted" role="status">{t.noSuggestions} <small>({problem})</small></p>;
   if (!replies.length) return null;
   return (
     <div class="assist-replies" role="group" aria-label={t.suggestedReplies}>

@@ -55,9 +55,14 @@ function SummaryForm({ suggested, quote }: { suggested: ContactSummary, quote: (
     setStored(await rpc('Assist/ReviewSummary', { id: stored.id, ...reviewed }));
     setEdits((current) => current === edits ? {} : current);
   });
+  // Like the note, a correction is saved when the agent goes on to something else.
+  const leave = ({ currentTarget, relatedTarget }: FocusEvent): void => {
+    const hasLeft = !(relatedTarget instanceof Node && (currentTarget as Node).contains(relatedTarget));
+    if (hasLeft && Object.keys(edits).length && Object.values(texts).some(Boolean)) void review(texts);
+  };
   const shorten = (text: string): string => text.length > QUOTE_LENGTH_MAX ? `${text.slice(0, QUOTE_LENGTH_MAX)}…` : text;
   return (
-    <div class="stack assist-summary" role="group" aria-label={t.suggestedSummary}>
+    <div class="stack assist-summary" role="group" aria-label={t.suggestedSummary} onFocusOut={leave}>
       <h3>{t.suggestedSummary} {isConfirmed && <span class="badge">{t.confirmed}</span>}</h3>
       {!isConfirmed && <small class="muted">{t.byModel}</small>}
       {STATEMENTS.map((name) => (

@@ -25,7 +25,7 @@ export function HandoverSummary({ source }: { source: Partial<AssistSource> }): 
 
 /** Says that a summary is on its way, or why it is missing. */
 export function SummaryStatus({ isSlow, problem, retry }: { isSlow: boolean, problem: string, retry: () => void }): VNode | null {
-  if (problem) return <p class="muted" role="status">{t.isMissing} <small>{problem}</small> <Button variant="plain" onClick={retry}>{common.retry}</Button></p>;
+  if (problem) return <p class="muted" role="status">{t.isMissing} <small>({problem})</small> <Button variant="plain" onClick={retry}>{common.retry}</Button></p>;
   return isSlow ? <p class="muted" role="status">{t.writing}</p> : null;
 }
 

@@ -22,6 +22,8 @@ CREATE TABLE live_transcripts (
     agents TEXT NOT NULL,
     categories TEXT NOT NULL,
     turns TEXT NOT NULL,
+    -- A JSON object with the position at which each former agent left the call.
+    departures TEXT NOT NULL,
     PRIMARY KEY (tenant, recording_id)
 );
 CREATE INDEX live_transcripts_by_call ON live_transcripts (tenant, call_id, started_ms);

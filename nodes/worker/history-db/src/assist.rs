@@ -11,7 +11,7 @@ use api_types::{
     worker_tasks::assist::Request,
 };
 
-pub use self::live_transcripts::{LiveProgress, LiveRow, LiveTurn};
+pub use self::live_transcripts::{Departures, LiveProgress, LiveRow, LiveTurn};
 use crate::{Database, Error, Transaction, migrations::ASSIST_SCHEMA, statement::hex_id_list};
 
 impl Database {

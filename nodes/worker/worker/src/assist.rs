@@ -10,7 +10,10 @@ use std::sync::Arc;
 
 use api_types::worker_tasks::assist::Request;
 use history_db::Database;
-use proto::v1::{AssistResult, AssistTask, Dialogue, TaskFailure, task_failure::Reason};
+use proto::v1::{
+    AssistResult, AssistTask, Dialogue, ReviewSummaryRequest, TaskFailure, assist_task::Operation,
+    task_failure::Reason,
+};
 use speech_text::{KeptNumbers, Utterance, redact};
 use tokio::task::spawn_blocking;
 
@@ -60,9 +63,24 @@ impl Assistant {
                 let answer = model.complete(&prompt).await.map_err(failure)?;
                 responder.reply(Some(prompt.parse(&answer).map_err(failure)?))
             }
+            Some(Request::ReviewSummary(mut review, _)) => {
+                review.request.iter_mut().for_each(remove_card_data);
+                let task = AssistTask {
+                    operation: Some(Operation::ReviewSummary(review)),
+                    ..task.clone()
+                };
+                return database?.run_assist_task(&task).await.map_err(database_failure);
+            }
             _ => return database?.run_assist_task(task).await.map_err(database_failure),
         };
         Ok(result.into_inner())
+    }
+}
+
+fn remove_card_data(review: &mut ReviewSummaryRequest) {
+    for text in [&mut review.reason, &mut review.outcome, &mut review.follow_up] {
+        let statement = Utterance { is_agent: true, text, lacks_context: false };
+        *text = redact(&[statement], "", KeptNumbers { phone: true, order: true }).concat();
     }
 }
 

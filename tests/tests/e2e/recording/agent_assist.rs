@@ -59,17 +59,7 @@ disposition_examples:
 /// the same summary. Returns it with the options of a cluster that uses it.
 pub(crate) fn start_models(config: &str) -> anyhow::Result<(SttServer, DevClusterOptions)> {
     let models = SttServer::start()?;
-    models.reply_with(|request| {
-        let is_heard = |hz: u32| {
-            request
-                .samples
-                .as_chunks::<800>()
-                .0
-                .iter()
-                .any(|it| test_tones::amplitude(it, hz.into()) > 1_500.0)
-        };
-        SttReply::text(SENTENCES.iter().find(|(hz, _)| is_heard(*hz)).map_or("", |(_, text)| text))
-    });
+    hear_tones(&models);
     models.embed_with(Some(|text| {
         let topics = ["refund", "parcel"].map(|topic| f32::from(text.contains(topic)));
         [&topics[..], &[f32::from(topics == [0.0; 2]), text.len() as f32 / 400.0]].concat()
@@ -83,6 +73,20 @@ pub(crate) fn start_models(config: &str) -> anyhow::Result<(SttServer, DevCluste
         ..DevClusterOptions::one_node(config)
     };
     Ok((models, options))
+}
+
+pub(crate) fn hear_tones(models: &SttServer) {
+    models.reply_with(|request| {
+        let is_heard = |hz: u32| {
+            request
+                .samples
+                .as_chunks::<800>()
+                .0
+                .iter()
+                .any(|it| test_tones::amplitude(it, hz.into()) > 1_500.0)
+        };
+        SttReply::text(SENTENCES.iter().find(|(hz, _)| is_heard(*hz)).map_or("", |(_, text)| text))
+    });
 }
 
 fn summary_reply() -> SttReply {
@@ -136,6 +140,8 @@ fn calls_are_transcribed_live_through_failures_and_a_transfer() -> anyhow::Resul
     let fixture = ConversationFixture::connect(&*it.cluster)?;
     let stranger = fixture.token("other", &["--role", "admin", "--tenant", "acme"])?;
     let (api, petra) = (fixture.api.clone(), fixture.log_in("petra")?);
+    let anna = fixture.log_in_with("anna", "anna-secret")?;
+    let clara = fixture.log_in_with("clara", "clara-secret")?;
 
     let second = CallParticipant::new(&it.ports, 1_500, CallAnswerPolicy::Reject(603))?;
     let first_call = it.customer.phone.call(it.sip(), "5010", "+493012345");
@@ -176,6 +182,9 @@ fn calls_are_transcribed_live_through_failures_and_a_transfer() -> anyhow::Resul
             > 0
     );
 
+    let former = anna.get(&format!("/calls/{call}/live-transcript"))?;
+    ensure!(count(&former, "check that") > 0 && count(&former, "take over") == 0, "{former}");
+
     // The second customer has never paused, so a lost or doubled turn would show in the intervals.
     let shown = follow(&api, &other_call, "parcel", 4)?;
     let offsets: Vec<_> = shown["segments"]
@@ -205,6 +214,16 @@ fn calls_are_transcribed_live_through_failures_and_a_transfer() -> anyhow::Resul
         erased.status.success()
             && api.get(&format!("/calls/{call}/live-transcript"))?["state"] == "off"
     );
+
+    // A fragment is not summarised.
+    models.reply_with(|_| SttReply::Status(500));
+    wait_for("the transcript is delayed", || {
+        let path = format!("/calls/{other_call}/live-transcript");
+        api.get(&path).ok().filter(|it| it["state"] == "delayed")
+    })?;
+    second.phone.hang_up(&second_call);
+    let refused = clara.post("/summaries", &json!({ "call_id": other_call }))?;
+    ensure!(refused["summary"].is_null() && refused["problem"].to_string().contains("transcribed"));
     Ok(())
 }
 
@@ -250,6 +269,12 @@ fn conversation_gets_suggestions_from_redacted_text_and_its_agent_confirms_them(
         prompts[1]
     );
 
+    let narrow = fixture.token("narrow", &["--role", "admin", "--scope", "transcripts"])?;
+    for path in ["summaries", "suggested-replies"] {
+        let request = format!("GET /api/v1/{path}?conversation_id={id}");
+        ensure!(narrow.request(&request, &Value::Null)?.0 == 403, "{path}");
+    }
+
     let list = format!("/summaries?conversation_id={id}");
     let review = format!(
         "PUT /api/v1/summaries/{}",
@@ -262,12 +287,17 @@ fn conversation_gets_suggestions_from_redacted_text_and_its_agent_confirms_them(
     );
     ensure!(anna.request(&review, &json!({ "reason": "x".repeat(501) }))?.0 == 400);
     ensure!(
-        anna.request(&review, &json!({ "reason": "Wants a refund.", "outcome": "Paid." }))?.1["state"]
+        anna.request(
+            &review,
+            &json!({ "reason": "Wants a refund.", "outcome": "Paid 250 euros to card 4111 1111 1111 1111." })
+        )?
+        .1["state"]
             == "edited"
     );
     anna.act(&id, "disposition", &json!({ "disposition": "Refund" }))?;
     anna.act(&id, "end-wrap-up", &json!({}))?;
-    ensure!(api.get(&list)?["summaries"][0]["outcome"]["text"] == "Paid.");
+    let outcome = &api.get(&list)?["summaries"][0]["outcome"];
+    ensure!(outcome["text"] == "Paid 250 euros to card [redacted].", "{outcome}");
     let expected = json!([{ "queue": "chat", "summaries": 1, "accepted": 0, "edited": 1, "dismissed": 0, "dispositions": 1, "dispositions_chosen": 1 }]);
     wait_for("the report counts both", || {
         api.get("/reports/suggestions").ok().filter(|it| it["rows"] == expected)

@@ -14,11 +14,11 @@ const SAMPLES_MAX: usize = 64;
 // `tests/speech/evaluate_assist.py`.
 
 /// A request must be this much closer to a reply than the replies are to each other.
-const ABOVE_NEIGHBOURS: f32 = 0.2;
+const ABOVE_NEIGHBOURS: f32 = 0.22;
 /// The least distance from unrelated sentences, which is also the most for replies with one question.
 const ABOVE_BACKGROUND: f32 = 0.38;
 /// With each further question of a reply, a matching request is likely to be this much closer.
-const PER_QUESTION: f32 = 0.1;
+const PER_QUESTION: f32 = 0.12;
 const COUNTED_QUESTIONS_MAX: f32 = 4.0;
 
 /// A saved reply's name, and its example questions.

@@ -23,6 +23,8 @@ const NATO_ALPHABET: WordList = WordList(
      november oscar papa quebec romeo sierra tango uniform victor whiskey whisky xray yankee zulu",
 );
 
+const APOSTROPHES: WordList = WordList("apostrophe apostroph apostrofo apóstrofo апостроф");
+
 /// A word of free text as it is stored, and the part of the transcript that it replaces.
 pub(super) struct WrittenWord {
     pub(super) text: String,
@@ -126,6 +128,9 @@ fn read_letters(text: &str, words: &[Word], language: Language) -> Option<(Strin
             .map(|(letter, count)| (letter.repeat(2), count + 1));
     }
 
+    if APOSTROPHES.contains(&first.text) {
+        return Some(("'".to_owned(), 1));
+    }
     let letter = first.text.chars().next().filter(|it| it.is_alphabetic())?;
     if text[first.range.clone()].chars().count() > 1 {
         let is_listed = NATO_ALPHABET.contains(&first.text)
@@ -188,5 +193,8 @@ fn correct(said: &mut [WrittenWord], spelled: &str) -> bool {
 }
 
 fn capitalise(word: &str) -> String {
-    word.chars().take(1).flat_map(char::to_uppercase).chain(word.chars().skip(1)).collect()
+    let capitalise = |part: &str| -> String {
+        part.chars().take(1).flat_map(char::to_uppercase).chain(part.chars().skip(1)).collect()
+    };
+    word.split_inclusive('\'').map(capitalise).collect()
 }

@@ -306,6 +306,7 @@ fn spelling_keeps_word_boundaries_and_understands_the_alphabet() {
          Mill Road: Meal Rode, M, I, L, L, space, R, O, A, D | Mill, M-I-L-L, Road, R-O-A-D
          Mill: M, I, double L | Mike India Lima Lima | N as in Mike, I, L, L | Meal, that's M-I-double L
          Victor Berg: Victor, V-I-C-T-O-R, B-E-R-G | Victor Burke, B for Bravo, E, R, G
+         John O'Brien: John O'Brien, O apostrophe B R I E N | John O'Bryan, O, apostrophe, B, R, I, E, N
          Mike Oscar Smith: Mike Oscar Smith
          J K Rowling: J K Rowling",
     );

@@ -4,6 +4,7 @@
 //! turns, and then takes their place for an hour, in which agents wrap up.
 
 use std::{
+    collections::BTreeMap,
     hash::{DefaultHasher, Hasher as _},
     ops::Range,
 };
@@ -11,8 +12,8 @@ use std::{
 use api_types::{
     TenantName,
     v1::{
-        AssistTask, LiveRevision, LiveTranscript, LiveTranscriptState, StoredLiveTranscript,
-        Transcript, TranscriptSegment,
+        AssistTask, HistoryVisibility, LiveRevision, LiveTranscript, LiveTranscriptState,
+        StoredLiveTranscript, Transcript, TranscriptSegment,
     },
 };
 use serde_json::{Value as Json, json};
@@ -64,6 +65,8 @@ pub struct LiveRow {
     pub language: String,
     /// The agents who have talked in the call.
     pub agents: Vec<String>,
+    /// The positions at which some of them have left it.
+    pub departures: Departures,
     /// The categories that match.
     pub categories: Vec<String>,
     /// Why the transcript is delayed, or an empty string.
@@ -82,6 +85,11 @@ pub struct LiveProgress {
     /// The turns, in the order in which they began.
     pub turns: Vec<LiveTurn>,
 }
+
+/// Positions in a recording, by agent.
+pub type Departures = BTreeMap<String, u64>;
+
+column_type! { Departures as Plain, parse("a JSON object", |it| serde_json::from_str(it).ok()) }
 
 type SegmentFields = (u64, u64, String, String, String);
 
@@ -109,6 +117,7 @@ sql_row! {
         language: String as OrDefault,
         problem: String as OrDefault,
         agents: Vec<String> as JsonText,
+        departures: Departures,
         categories: Vec<String> as JsonText,
         progress: LiveProgress,
     }
@@ -136,6 +145,7 @@ impl LiveRow {
             ("language", columns::name(&self.language)),
             ("problem", columns::text(&self.problem)),
             ("agents", json!(self.agents).to_string().into()),
+            ("departures", json!(self.departures).to_string().into()),
             ("categories", json!(self.categories).to_string().into()),
             ("turns", turns.into()),
         ];
@@ -250,7 +260,7 @@ pub(super) async fn read(
         ORDER BY started_ms DESC LIMIT 1"
     );
     let row: Option<ReadRow> = statement.fetch_by_key(&sql).await?.pop();
-    Ok(row.map(|row| row.into_transcript(task.now_ms)))
+    Ok(row.map(|row| row.into_transcript(task)))
 }
 
 /// Returns the revision of each call's latest live transcript.
@@ -277,11 +287,20 @@ pub(super) async fn revisions(
 }
 
 impl ReadRow {
-    fn into_transcript(self, now_ms: u64) -> StoredLiveTranscript {
+    /// Returns the position at which a user left the call, if they see it only as one of its agents.
+    fn departure(&self, visibility: &HistoryVisibility) -> Option<u64> {
+        match (&visibility.agents[..], &visibility.teams[..], &visibility.unit_queues[..]) {
+            ([agent], [], []) => self.departures.get(agent).copied(),
+            _ => None,
+        }
+    }
+
+    fn into_transcript(self, task: &AssistTask) -> StoredLiveTranscript {
+        let left_ms = task.visibility.as_ref().and_then(|it| self.departure(it));
         let (state, problem) = match self.problem {
             _ if self.is_complete => (LiveTranscriptState::Complete, String::new()),
-            _ if self.has_end_record => (LiveTranscriptState::Finishing, String::new()),
-            _ if now_ms > self.updated_ms + STALE_MS => {
+            problem if self.has_end_record => (LiveTranscriptState::Finishing, problem),
+            _ if task.now_ms > self.updated_ms + STALE_MS => {
                 (LiveTranscriptState::Delayed, STALLED.to_owned())
             }
             problem if problem.is_empty() => (LiveTranscriptState::Live, problem),
@@ -290,6 +309,7 @@ impl ReadRow {
         let mut segments: Vec<_> =
             self.progress.turns.into_iter().flat_map(|turn| turn.segments).collect();
         segments.sort_by_key(|segment| segment.offset_ms);
+        segments.retain(|segment| left_ms.is_none_or(|left_ms| segment.offset_ms < left_ms));
 
         let transcript = LiveTranscript {
             state: state.into(),
@@ -298,7 +318,7 @@ impl ReadRow {
             recording_id: self.recording_id,
             started_at_ms: self.started_ms,
             segments,
-            categories: self.categories,
+            categories: if left_ms.is_none() { self.categories } else { Vec::new() },
             has_gaps: self.progress.gap_until_ms > 0,
         };
         StoredLiveTranscript {

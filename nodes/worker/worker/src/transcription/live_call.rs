@@ -4,8 +4,10 @@
 use std::time::Duration;
 
 use fair_share::{current_tenant, on_behalf_of};
-use history_db::assist::{LiveProgress, LiveRow};
-use proto::v1::{CallRecording, RecordingChunk, RecordingRecord, TranscriptionTask};
+use history_db::assist::{Departures, LiveProgress, LiveRow};
+use proto::v1::{
+    CallRecording, RecordingChunk, RecordingRecord, RecordingSpanKind, TranscriptionTask,
+};
 use recording::{
     DURATION_MS_MAX, EDGE_TOLERANCE_MS,
     conversation::{LiveTurnFinder, Turn, is_transcribable},
@@ -245,10 +247,23 @@ impl LiveCall {
             queue: self.record.queues.last().cloned().unwrap_or_default(),
             language,
             agents: self.record.agents.clone(),
+            departures: self.departures(),
             categories: self.categories.clone(),
             problem: self.problem().to_owned(),
             progress: self.draft.progress(cursor_ms),
         })
+    }
+
+    fn departures(&self) -> Departures {
+        let record = &self.record;
+        let left = record.agents.iter().filter_map(|agent| {
+            let mut spans = record.timeline.iter();
+            let last =
+                spans.rfind(|it| it.kind() == RecordingSpanKind::Party && it.party == *agent)?;
+            let position = last.until_ms.saturating_sub(record.started_at_ms);
+            (last.until_ms != 0).then(|| (agent.clone(), position))
+        });
+        left.collect()
     }
 
     pub(super) fn mark_saved(&mut self) {
@@ -259,7 +274,7 @@ impl LiveCall {
         match self.pending.iter().map(|(_, found_at)| found_at.elapsed()).max() {
             _ if self.record.spans_omitted > 0 => TIMELINE_IS_FULL,
             _ if self.has_engine_failed => ENGINE_FAILS,
-            Some(waited) if waited > LATE => ENGINE_IS_SLOW,
+            Some(waited) if waited > LATE / 2 => ENGINE_IS_SLOW,
             _ if self.received_at.elapsed() > LATE => NO_AUDIO,
             _ => "",
         }

@@ -10,7 +10,7 @@ use tests::{
 };
 
 use super::run_browser_script;
-use crate::recording::agent_assist::{SETTINGS, keep_talking, start_models};
+use crate::recording::agent_assist::{SETTINGS, hear_tones, keep_talking, start_models};
 
 const CONFIG: &str = "
 --- { kind: Queue, name: support, recording: always, answer: on-entry }
@@ -33,6 +33,7 @@ fn agent_reads_along_and_confirms_a_summary() -> anyhow::Result<()> {
             "a customer calls" => call = customer.phone.call(cluster.sip(1), "5000", "+4930123"),
             "the customer talks" => keep_talking(&customer, &call)?,
             "the engine fails" => models.reply(SttReply::Status(500)),
+            "the engine recovers" => hear_tones(&models),
             "the customer hangs up" => customer.phone.hang_up(&call),
             other => bail!("unknown request from the browser script: {other}"),
         }

@@ -112,15 +112,14 @@ fn spoken_payments_leave_no_card_data() -> anyhow::Result<()> {
     let results = thread::scope(|scope| {
         let (count, judge) = (payments.len(), &judge);
         let threads = lines.iter().enumerate().map(|(first, line)| {
-            scope.spawn(move || {
-                Vec::from_iter((first..count).step_by(LINES).map(|it| judge(line, it)))
-            })
+            scope.spawn(move || (first..count).step_by(LINES).map(|it| judge(line, it)).collect())
         });
         let results = Vec::from_iter(threads)
             .into_iter()
-            .flat_map(|it| it.join().expect("the thread does not panic"));
-        results.collect::<anyhow::Result<Vec<_>>>()
+            .map(|it| it.join().expect("the thread does not panic"));
+        results.collect::<anyhow::Result<Vec<Vec<_>>>>()
     })?;
+    let results = results.concat();
     let leaks: Vec<_> = results.iter().filter_map(|(leak, _)| leak.as_deref()).collect();
     eprintln!(
         "{} of {} payments leaked. {} of {} harmless numbers are readable.",
@@ -198,7 +197,7 @@ impl Line {
         }
         let call = wait_for_command("the call is transcribed", || {
             let calls = api.get(&format!("/calls?queue=line-{}", self.number)).ok()?;
-            let call = calls["calls"][0]["call"].as_str()?.to_owned();
+            let call = calls["calls"][0]["call_id"].as_str()?.to_owned();
             let transcript = api.get(&format!("/calls/{call}/live-transcript")).ok()?;
             (transcript["state"] == "live").then_some(call)
         })?;

@@ -1,6 +1,7 @@
 //! Reads what was said in a call, or written in a conversation, in one form.
 
-use node::directory::DEFAULT_LANGUAGE;
+use api_types::token_scopes::Scope;
+use node::{directory::DEFAULT_LANGUAGE, rbac};
 use proto::v1::{
     AssistSource, Conversation, ConversationMessage, ConversationMessageKind as MessageKind,
     Dialogue, DialogueTurn, LiveConversation, LiveTranscriptState, MessageRange,
@@ -21,6 +22,8 @@ pub(super) struct Contact {
     pub(super) key: Option<SummaryKey>,
     /// The revision of a transcript that may still lack its last turns.
     pub(super) unfinished_revision: Option<String>,
+    /// True if the transcript lacks more than its last seconds.
+    pub(super) lacks_speech: bool,
 }
 
 impl AssistService {
@@ -39,12 +42,22 @@ impl AssistService {
                 stored.map(|stored| of_call(client, source.call_id, stored, turns_max as usize))
             );
         }
+        require_conversation_scope(request)?;
         let range =
             MessageRange { conversation: source.conversation_id, after: 0, limit: turns_max };
         let (live, stored) =
             Box::pin(self.conversations.read_open(request, method, client, range)).await?;
         Ok(Some(of_conversation(client, live, &stored)))
     }
+}
+
+/// The methods' own scope covers only calls.
+pub(super) fn require_conversation_scope<T>(request: &Request<T>) -> Result<(), Status> {
+    rbac::require_scopes(
+        rbac::scopes_of(request),
+        &[Scope::ConversationsRead],
+        "read a conversation",
+    )
 }
 
 /// Returns the tenant's language.
@@ -81,6 +94,7 @@ fn of_call(client: &Client, call: u64, stored: StoredLiveTranscript, turns_max: 
         },
         queue: stored.queue,
         key,
+        lacks_speech: transcript.has_gaps || !transcript.problem.is_empty(),
         unfinished_revision: (transcript.state() != LiveTranscriptState::Complete)
             .then_some(transcript.revision),
     }
@@ -129,5 +143,5 @@ fn of_conversation(client: &Client, live: LiveConversation, stored: &Conversatio
         contact: live.contact,
         agent: it.name.clone(),
     });
-    Contact { dialogue, queue: live.queue, key, unfinished_revision: None }
+    Contact { dialogue, queue: live.queue, key, unfinished_revision: None, lacks_speech: false }
 }

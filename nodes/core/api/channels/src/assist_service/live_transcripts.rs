@@ -41,6 +41,9 @@ impl AssistService {
         let Some(mut transcript) = stored.and_then(|stored| stored.transcript) else {
             return self.explain_absence(client, *call_id).await;
         };
+        if transcript.state() != State::Delayed {
+            transcript.problem.clear();
+        }
         if transcript.revision == *revision {
             transcript.segments.clear();
         }

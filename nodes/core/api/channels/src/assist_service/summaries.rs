@@ -18,7 +18,7 @@ use tonic::{Request, Status};
 
 use super::{
     AssistService, Client, centre, checked_source, context,
-    dialogues::{Contact, language},
+    dialogues::{Contact, language, require_conversation_scope},
     document, has_assist, queues,
 };
 
@@ -29,6 +29,9 @@ const SEGMENTS_MAX: u32 = 4_000;
 const MESSAGES_MAX: u32 = 200;
 /// How long a summary waits for the last turns of a call.
 const LAST_TURNS_WAIT: Duration = Duration::from_secs(4);
+/// How long it waits for a transcript that lacks more.
+const MISSING_SPEECH_WAIT: Duration = Duration::from_secs(15);
+const MISSING_SPEECH: &str = "a part of the call has not been transcribed yet";
 
 impl AssistService {
     pub(super) async fn suggest(
@@ -46,11 +49,17 @@ impl AssistService {
         }
 
         let turns_max = if call_id == 0 { MESSAGES_MAX } else { SEGMENTS_MAX };
-        let read = || self.read_dialogue(client, request, SUGGEST, source, turns_max);
-        let Some(mut contact) = read().await? else { return Ok(SuggestedSummary::default()) };
+        let contact = self.read_dialogue(client, request, SUGGEST, source, turns_max).await?;
+        let Some(contact) = contact else { return Ok(SuggestedSummary::default()) };
         if is_handover {
-            return Ok(self.ask_workers(client, contact.dialogue, None).await);
+            let contact = self.await_last_turns(client, request, contact).await?;
+            let mut suggested = self.ask_workers(client, contact.dialogue, None).await;
+            if contact.lacks_speech && suggested.problem.is_empty() {
+                MISSING_SPEECH.clone_into(&mut suggested.problem);
+            }
+            return Ok(suggested);
         }
+
         let key = contact.key.clone().ok_or_else(|| {
             Status::permission_denied("only an agent who has handled the contact gets a summary to confirm; set is_handover to read one")
         })?;
@@ -62,23 +71,33 @@ impl AssistService {
             return Ok(SuggestedSummary { summary: stored, problem: String::new() });
         }
 
-        let deadline = Instant::now() + LAST_TURNS_WAIT;
-        while let Some(revision) =
-            contact.unfinished_revision.take().filter(|_| Instant::now() < deadline)
-        {
-            self.wait_for_change(
-                client,
-                call_id,
-                &revision,
-                deadline.saturating_duration_since(Instant::now()),
-            )
-            .await;
-            contact = read().await?.unwrap_or(contact);
+        let mut contact = self.await_last_turns(client, request, contact).await?;
+        if contact.lacks_speech {
+            return Ok(SuggestedSummary { summary: None, problem: MISSING_SPEECH.to_owned() });
         }
         if !queue.is_empty() {
             contact.queue.clone_from(queue);
         }
         Box::pin(self.suggest_and_store(client, Contact { key: Some(key), ..contact })).await
+    }
+
+    /// Gives the transcript of a call some time to catch up with what was said before the request.
+    async fn await_last_turns(
+        &self,
+        client: &Client,
+        request: &Request<SuggestSummaryRequest>,
+        mut contact: Contact,
+    ) -> Result<Contact, Status> {
+        let source = AssistSource { call_id: request.get_ref().call_id, conversation_id: 0 };
+        let started = Instant::now();
+        while let Some(revision) = contact.unfinished_revision.take() {
+            let wait = if contact.lacks_speech { MISSING_SPEECH_WAIT } else { LAST_TURNS_WAIT };
+            let Some(wait) = wait.checked_sub(started.elapsed()) else { break };
+            self.wait_for_change(client, source.call_id, &revision, wait).await;
+            let reading = self.read_dialogue(client, request, SUGGEST, source, SEGMENTS_MAX);
+            contact = Box::pin(reading).await?.unwrap_or(contact);
+        }
+        Ok(contact)
     }
 
     pub(super) async fn review(
@@ -129,6 +148,7 @@ impl AssistService {
             return Ok(summaries);
         }
 
+        require_conversation_scope(request)?;
         let live = self.conversations.live(client, source.conversation_id).await?;
         let last = self
             .conversations
