@@ -9,6 +9,7 @@ mod numbers;
 mod rules;
 mod secret_window;
 mod topics;
+mod unexplained;
 
 use std::ops::Range;
 

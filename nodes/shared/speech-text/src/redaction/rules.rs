@@ -8,6 +8,7 @@ use super::{
     numbers::{CARD_DIGITS_MIN, Kind, Number, is_filler, is_year},
     secret_window::{SECRET_DIGITS_MIN, SecretWindow},
     topics::{Cue, TOPIC_WORDS, Topic},
+    unexplained,
 };
 
 /// A number with this many digits can identify a person.
@@ -61,6 +62,7 @@ fn decide<'a>(
     decisions.mark_card_numbers(&runs);
     decisions.mark_secrets(&runs);
     decisions.mark_repetitions();
+    unexplained::mark(tokens, numbers, cues, &mut decisions.is_private);
     decisions.mark_undecided(&runs);
     decisions
 }

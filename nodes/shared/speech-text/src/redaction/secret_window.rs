@@ -93,7 +93,12 @@ impl<'a> SecretWindow<'a> {
         open.digits +=
             if number.kind == Kind::Date { SECRET_DIGITS_MIN } else { number.digits.len() };
         if open.digits < SECRET_DIGITS_MIN {
-            return Vec::new();
+            // An engine can turn one digit into a word, as in "to 41".
+            let is_most = open.digits + 1 == SECRET_DIGITS_MIN
+                && number.kind == Kind::Digits
+                && !token.source.is_agent
+                && !open.has_other_topic;
+            return if is_most { open.pending.clone() } else { Vec::new() };
         }
 
         // A number that may be something else is redacted, but the wait for the answer continues.

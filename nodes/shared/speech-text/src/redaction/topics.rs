@@ -62,7 +62,7 @@ const PHRASES: [(Meaning, &str); 9] = [
         "security code, security number, security digits, verification code, verification value, \
          verification number, cvv, cvv2, cvc, cvc2, cv2, ccv, csc, cid, c v v, c v c, cv v, \
          on the back, from the back, back of the card, back of your card, signature strip, \
-         three digit code, 3 digit code, three digits, 3 digits, four digit code, 4 digit code, pin, \
+         three digit code, 3 digit code, three digits, 3 digits, four digit code, 4 digit code, pin, p i n, pi n, \
          passcode, pass code, password, one time code, access code, otp, sicherheitscode, \
          prüfziffer, prüfnummer, kartenprüfnummer, rückseite, geheimzahl, geheimnummer, tan, \
          код безопасности, защитный код, обратной стороне, обороте, три цифры, пин, пароль, \

@@ -157,7 +157,10 @@ fn with_spelling(text: &str, words: &[Word], vocabulary: &Vocabulary) -> String 
     let mut rest = words;
     while let [word, tail @ ..] = rest {
         let Some((spelled, length)) = spelling::read(text, rest, vocabulary.language) else {
-            kept.push(WrittenWord::of(text, word));
+            // The parts of a name such as "O'Brien" share one range.
+            if kept.last().is_none_or(|last| last.range != word.range) {
+                kept.push(WrittenWord::of(text, word));
+            }
             rest = tail;
             continue;
         };

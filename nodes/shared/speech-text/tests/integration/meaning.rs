@@ -163,7 +163,7 @@ fn keywords_route_unless_the_meaning_contradicts_them() {
         &keywords(),
         "billing Phrase: billing | yesterday some strange invoice from your northern office arrived by post
          billing HighScore: money | broken payment, money, fee
-         billing?support Ambiguous: broken payment
+         billing?support Ambiguous: broken payment, smoke, money, fee
          billing? LowScore: bolling",
     );
 }
