@@ -37,7 +37,7 @@ pub(crate) fn read_along(stage: &Stage<'_>) {
         let mut calls = calls["calls"].as_array().into_iter().flatten();
         let Some(call) = calls.find(|it| it["state"] == "talking") else { continue };
 
-        let result = follow(stage, call["call"].as_str().unwrap_or_default());
+        let result = follow(stage, call["call_id"].as_str().unwrap_or_default());
         calls_with_live_text += u32::from(matches!(result, Ok(true)));
         report(stage, "live transcript", result.map(drop));
     }
@@ -62,7 +62,7 @@ pub(crate) fn review_transcripts(installation: &Installation, stage: &Stage<'_>)
 /// Checks each version of a call's transcript, and returns whether one had text and a suggestion during the call.
 fn follow(stage: &Stage<'_>, call: &str) -> anyhow::Result<bool> {
     let mut has_live_text = false;
-    let mut revision = String::new();
+    let mut revision = "none".to_owned();
     loop {
         let path = format!("/calls/{call}/live-transcript?wait_seconds=2&revision={revision}");
         // An outage of the cluster can outlast anybody's patience.
