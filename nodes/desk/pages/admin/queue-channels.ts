@@ -8,7 +8,7 @@ export const COMMON_FIELDS = [
   'name', 'channel', 'strategy', 'window', 'window_minutes', 'ring_seconds', 'wrap_up_seconds', 'wrap_up_max_seconds', 'waiting_max', 'short_abandon_seconds',
   'busy_delay_seconds', 'rona', 'rona_delay_seconds', 'rona_max', 'ageing_permille', 'tiers', 'join', 'overflow', 'skills', 'staffing_teams', 'customer_history', 'schedule',
   'service_level_seconds', 'service_level_goal_percent', 'shrinkage_percent', 'occupancy_max_percent', 'patience_seconds', 'alerts', 'going',
-  'script', 'dispositions', 'require_disposition',
+  'script', 'dispositions', 'require_disposition', 'disposition_examples',
 ];
 
 export function appliesToQueue(key: string, isText: boolean): boolean {
