@@ -331,11 +331,9 @@ impl Endpoint {
         let only = contacts.first().filter(|(first, _)| {
             contacts.iter().all(|(contact, _)| contact == first) && !is_embedded(&dialog.target)
         });
-        // After a failover, the list lacks the failed gateway's phones and those that need no gateway.
-        let is_adopted = self.legs.get(&id).is_some_and(|leg| stale(leg));
-        let only = only.filter(|(contact, _)| {
-            may_be_same_phone(&dialog.target, contact.as_bytes(), is_adopted)
-        });
+        // The list lacks a SIP phone that needs no gateway, and a browser whose gateway has failed.
+        let only = only
+            .filter(|(contact, _)| is_browser(contact.as_bytes()) == is_browser(&dialog.target));
         let Some((contact, path)) = same.or(only) else { return };
         // This INVITE is never sent. It is built only to compute the route to the contact, so its
         // media is a placeholder.
@@ -439,11 +437,10 @@ fn is_embedded(contact: &[u8]) -> bool {
     contact.ends_with(b";embedded")
 }
 
-/// Returns false for contacts of two phones, of which the second would refuse the first one's dialog.
-/// A browser's contact has no IP address (RFC 7118), and a phone keeps its own during a failover.
-fn may_be_same_phone(one: &[u8], other: &[u8], is_failover: bool) -> bool {
-    let [one, other] = [one, other].map(|uri| Uri::parse(uri).and_then(|uri| uri.ip));
-    if is_failover { one == other } else { one.is_some() == other.is_some() }
+/// Returns whether a contact URI is that of a phone that uses a WebSocket (RFC 7118).
+fn is_browser(contact: &[u8]) -> bool {
+    const PARAMETER: &[u8] = b";transport=ws";
+    contact.windows(PARAMETER.len()).any(|part| part.eq_ignore_ascii_case(PARAMETER))
 }
 
 /// Returns whether two contact URIs have the same user, IP address and port.

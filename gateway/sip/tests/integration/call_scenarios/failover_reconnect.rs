@@ -70,8 +70,8 @@ fn other_contact_is_used_only_if_the_agent_has_one_phone() {
 }
 
 #[test]
-fn call_of_a_phone_that_needs_no_gateway_is_not_offered_to_the_agents_other_phone() {
-    for other in ["sip:491234@f3kq.invalid;transport=ws", "sip:491234@198.51.100.3:5060"] {
+fn call_of_a_phone_that_needs_no_gateway_is_not_offered_to_the_agents_browser() {
+    for other in ["sip:491234@f3kq.invalid;transport=ws", "sip:491234@198.51.100.3;transport=WSS"] {
         let (leg, _, mut harness) = adopt_established(false);
         harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
         harness.drain();
