@@ -63,7 +63,10 @@ class Centre:
 
     def configure(self, dispositions: dict[str, list[str]], documents: list[dict[str, Any]]) -> None:
         """Gives the queue its dispositions, and applies further documents."""
-        examples = [{"disposition": name[:32], "examples": texts} for name, texts in dispositions.items()]
+        examples = [
+            {"disposition": name[:32], "examples": [text[:300] for text in texts]}
+            for name, texts in dispositions.items()
+        ]
         queue = {"kind": "Queue", "name": NAME, "channel": "chat", "wrap_up_seconds": 0}
         settings = {"dispositions": [it["disposition"] for it in examples], "disposition_examples": examples}
         self._run(["apply", "-f", "-"], "\n---\n".join(json.dumps(it) for it in [queue | settings, *documents]))

@@ -27,8 +27,8 @@ const DEFAULTS: (u32, u32) = (200, 60);
 const LIVE_YAML: &str = "---\nkind: Centre\nname: load\nlive_transcripts: true\n";
 /// The time in which all calls connect and their transcripts begin.
 const WARM_UP: Duration = Duration::from_secs(12);
-/// Each session follows this many calls, which keeps it below its request rate limit.
-const READERS_PER_SESSION: usize = 10;
+/// Each session follows this many calls, which stays within the limits on requests and on logins.
+const READERS_PER_SESSION: usize = 25;
 /// The silence after its speech that a turn includes.
 const PADDING_MS: u64 = 200;
 const SENTENCE: &str = "I ordered a lamp last week, and I would like to know when it will arrive.";

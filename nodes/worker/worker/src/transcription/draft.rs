@@ -127,7 +127,7 @@ mod tests {
         draft.extend(said(57_000, AGENT, "And the security code?"));
         assert_eq!(
             texts(draft.redacted(None)),
-            ["Room 204, for 149.99.", "And the security code?", "It is [redacted]."]
+            ["Room [redacted], for 149.99.", "And the security code?", "It is [redacted]."]
         );
     }
 
