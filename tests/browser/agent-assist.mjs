@@ -13,7 +13,7 @@ await runScenario(async () => {
   await waitVisible(nora.getByRole('region', { name: 'Phone', exact: true }).getByText('Connected'));
   await nora.getByRole('button', { name: 'Ready' }).click();
   await requestStep('a customer calls');
-  await nora.getByRole('button', { name: 'Answer' }).click();
+  await nora.getByRole('region', { name: 'Call', exact: true }).getByRole('button', { name: 'Answer' }).click();
   await requestStep('the customer talks');
 
   const transcript = nora.getByRole('region', { name: 'Live transcript' });

@@ -70,7 +70,9 @@ export async function runScenario(scenario) {
     // `make test` ends with the first lines of each failure, so the scenario's own line comes before those of its helpers.
     const [message, ...details] = String(Object(error).stack ?? error).split('\n');
     const frames = details.filter((line) => /^\s+at .*\.mjs:/.test(line) && !line.includes('node_modules'));
-    console.error([message, ...frames.filter((line) => !line.includes('runScenario')).reverse()].join('\n'));
+    // Playwright's log says why an element could not be used.
+    const obstacle = details.join('\n').match(/element is not \w+|intercepts pointer events/g)?.at(-1);
+    console.error([obstacle ? `${message} (${obstacle})` : message, ...frames.filter((line) => !line.includes('runScenario')).reverse()].join('\n'));
     const pages = browsers.flatMap((browser) => browser.contexts()).flatMap((context) => context.pages());
     for (const frame of pages.flatMap((page) => page.frames())) console.error(`${frame.url()}: ${(await frame.innerText('body').catch(String)).replace(/\s+/g, ' ')}`);
     throw error;
