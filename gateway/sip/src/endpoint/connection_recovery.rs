@@ -328,13 +328,17 @@ impl Endpoint {
             .iter()
             .find(|(contact, _)| is_same_contact(&dialog.target, contact.as_bytes()));
         // A phone that registers at several gateways has one contact with several paths (RFC 5626).
-        let only = contacts.first().filter(|(first, _)| {
-            contacts.iter().all(|(contact, _)| contact == first) && !is_embedded(&dialog.target)
+        // One without a path has no connection to lose, so it has not come back with a new contact.
+        let mut routed = contacts.iter().filter(|(_, path)| !path.is_empty());
+        let only = routed.next().filter(|(first, _)| {
+            routed.all(|(contact, _)| contact == first) && !is_embedded(&dialog.target)
         });
-        // The list lacks a SIP phone that needs no gateway, and a browser whose gateway has failed.
+        // The list lacks the phones whose gateway has failed.
         let only = only
             .filter(|(contact, _)| is_browser(contact.as_bytes()) == is_browser(&dialog.target));
-        let Some((contact, path)) = same.or(only) else { return };
+        let Some((contact, path)) = same.or(only).filter(|(_, path)| !path.is_empty()) else {
+            return;
+        };
         // This INVITE is never sent. It is built only to compute the route to the contact, so its
         // media is a placeholder.
         let dummy_media =

@@ -87,21 +87,18 @@ pub(crate) fn build_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, route
 }
 
 /// Returns the SIP routes (Contact and Path) by which the agent on an answered leg can currently be
-/// reached. Registrations without a Path and those at a disconnected gateway are left out.
+/// reached. Registrations at a disconnected gateway are left out. A phone without a Path needs no
+/// route, and is listed only beside others, so that a gateway does not take one of those for it.
 fn phone_routes(cx: &Context, leg: &CallLeg) -> Vec<PhoneRoute> {
     let known = leg.answered && Feature::PhoneRecovery.is_enabled(cx.cluster_version);
     let agent = leg.party.as_ref().filter(|_| known).and_then(|name| cx.router.agents().find(name));
     let contacts = agent.map(|key| &cx.router[key].contacts[..]).unwrap_or_default();
     let is_up = |gateway: &str| cx.gateways.find(gateway).is_some_and(|key| cx.gateways[key].up);
-    let routes = contacts.iter().filter(|contact| is_up(&contact.gateway));
-    routes
-        .filter_map(|contact| {
-            Some(PhoneRoute {
-                contact: contact.uri.to_string(),
-                path: contact.path.as_ref()?.to_string(),
-            })
-        })
-        .collect()
+    let reachable = contacts.iter().filter(|it| it.path.is_none() || is_up(&it.gateway));
+    if reachable.clone().all(|it| it.path.is_none()) {
+        return Vec::new();
+    }
+    reachable.map(|it| PhoneRoute { contact: it.uri.to_string(), path: text(&it.path) }).collect()
 }
 
 /// Converts a desired leg state to its protobuf form.

@@ -70,6 +70,28 @@ fn other_contact_is_used_only_if_the_agent_has_one_phone() {
 }
 
 #[test]
+fn contact_without_a_path_keeps_its_own_call_and_takes_no_other() {
+    for (direct, is_rerouted) in [(PHONE, false), ("sip:491234@198.51.100.3:5060", true)] {
+        let (leg, _, mut harness) = adopt_established(false);
+        harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
+        harness.drain();
+        harness.expect_sent("INVITE ");
+
+        let routed = contact_with_path("sip:491234@192.0.2.77:40000", "<sip:192.0.2.8;lr>");
+        harness.endpoint.offer_contacts(
+            harness.now,
+            leg,
+            &[(direct.to_owned(), Vec::new()), routed],
+        );
+        harness.drain();
+        if is_rerouted {
+            assert_eq!(harness.expect_sent_with_flow("INVITE ").0, udp("192.0.2.8:5060"));
+        }
+        harness.expect_nothing_sent();
+    }
+}
+
+#[test]
 fn call_of_a_phone_that_needs_no_gateway_is_not_offered_to_the_agents_browser() {
     for other in ["sip:491234@f3kq.invalid;transport=ws", "sip:491234@198.51.100.3;transport=WSS"] {
         let (leg, _, mut harness) = adopt_established(false);

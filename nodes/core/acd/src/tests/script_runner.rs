@@ -695,8 +695,14 @@ impl GoldenScriptRunner {
             let owner_epoch =
                 if order.tenure > 1 { format!(" tenure {}", order.tenure) } else { String::new() };
             let takeover = order.takeover.as_ref().map(describe_failover).unwrap_or_default();
-            let routes: String =
-                order.ways.iter().map(|way| format!(", now by {}", way.path)).collect();
+            let routes: String = order
+                .ways
+                .iter()
+                .map(|way| match way.path.as_str() {
+                    "" => format!(", now directly at {}", way.contact),
+                    path => format!(", now by {path}"),
+                })
+                .collect();
             let want = describe_order(order.call, &order) + &describe_bot_parameters(&order);
             let want = match &order.want {
                 Some(LegInstruction::Hear(hear)) if hear.media_timeout_seconds > 0 => {
