@@ -116,6 +116,9 @@ fn begin_wait_of_callback(cx: &mut Context, key: CallKey) {
             request.scheduled_for = None;
             request.expires = expiry_ms.map_or(request.expires, |ms| cx.now.saturating_add(ms));
         }
+        if let Some(timeline) = &mut cx.calls[key].timeline {
+            timeline.restart_callback_wait(cx.now);
+        }
     }
 }
 

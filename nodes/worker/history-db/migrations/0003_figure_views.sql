@@ -17,7 +17,7 @@ CREATE VIEW visits WITH (security_invoker) AS SELECT
     visit_short_abandon AS
     short_abandon, -- True for a short abandon.
     service_level, -- `met`, `missed` or `excluded`.
-    callback_wait_ms -- For a callback that reached an agent, the time from its request until then.
+    callback_wait_ms -- For a callback that reached an agent, the time from its request, or from its scheduled time, until then.
 FROM stored_segments WHERE kind = 'queue' AND visit_outcome <> 'continued';
 
 -- One row per [piece of an agent's work](statistics.md#work), in every channel. Added in cluster version 16, and empty for earlier contacts.

@@ -88,6 +88,11 @@ impl CallTimeline {
         }
     }
 
+    /// Counts a scheduled callback's wait from the time at which it has become due.
+    pub(crate) fn restart_callback_wait(&mut self, now: Timestamp) {
+        self.callback_requested_at = self.callback_requested_at.and(Some(now));
+    }
+
     /// Completes a requested callback. Returns the queue and the start of its visit, and its wait.
     pub(crate) fn answer_callback(&mut self, now: Timestamp) -> Option<(Name, Timestamp, u64)> {
         let wait_ms = now.saturating_sub(self.callback_requested_at.take()?);
