@@ -5,6 +5,7 @@
 //! - With an embeddings service, an [`IntentClassifier`] adds the [`Meaning`] of an utterance.
 //! - A [`ReplyIndex`] finds the saved replies for a request.
 //! - Transcripts use [`is_hallucination`] and [`redact`].
+//! - Summaries are checked with [`MentionedNumbers`].
 //! - Search and categories use [`index_terms`], [`SearchQuery`] and [`contains_phrase`].
 //!
 //! Each language with a file in `languages` has yes and no, commands, number words and negation.
@@ -20,6 +21,7 @@ mod intent_decision;
 mod intent_matching;
 mod language;
 mod meaning;
+mod mentioned_numbers;
 mod negation;
 mod number_words;
 mod recognition;
@@ -37,6 +39,7 @@ mod yes_no;
 pub use hallucinations::is_hallucination;
 pub use hint_list::{expects_one_digit, hints};
 pub use meaning::{Embedding, IntentClassifier, Meaning, ReplyIndex, ReplyQuestions};
+pub use mentioned_numbers::MentionedNumbers;
 pub use recognition::{Heard, interpret, interpret_heard, match_sentence, meaning_input};
 pub use redaction::{KeptNumbers, REDACTED, Utterance, redact, redact_digits};
 pub use search::{Hyphen, QueryError, SearchQuery, Spelling, contains_phrase, index_terms};

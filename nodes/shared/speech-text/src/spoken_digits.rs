@@ -264,7 +264,7 @@ fn groups(mut words: &[Word], language: Language) -> Option<Vec<String>> {
 }
 
 /// Returns the digits of the first number in `words`, and how many words it has.
-fn next_group(words: &[Word], language: Language) -> Option<(String, usize)> {
+pub(crate) fn next_group(words: &[Word], language: Language) -> Option<(String, usize)> {
     let first = &words.first()?.text;
     if first.bytes().all(|byte| byte.is_ascii_digit()) {
         return Some((first.clone(), 1));

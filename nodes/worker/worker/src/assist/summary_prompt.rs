@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use api_types::SUMMARY_STATEMENT_CHARS_MAX;
 use proto::v1::{ContactSummary, Dialogue, DialogueTurn, SummaryState, SummaryStatement};
 use serde_json::{Value, json};
+use speech_text::MentionedNumbers;
 
 /// The most characters of a dialogue that the model gets, which is about 6,000 tokens.
 const DIALOGUE_CHARS_MAX: usize = 24_000;
@@ -97,7 +98,8 @@ impl<'a> Prompt<'a> {
             .and_then(|it| serde_json::from_str(it).ok())
             .ok_or("the language model's answer is not JSON")?;
 
-        let said: BTreeSet<&str> = self.turns.iter().flat_map(|turn| numbers(&turn.text)).collect();
+        let said =
+            MentionedNumbers::new(self.turns.iter().map(|it| it.text.as_str()), self.language);
         let [reason, outcome, follow_up] =
             STATEMENTS.map(|name| self.statement(&answer[name], &said));
         if reason.is_none() && outcome.is_none() && follow_up.is_none() {
@@ -116,7 +118,7 @@ impl<'a> Prompt<'a> {
         })
     }
 
-    fn statement(&self, answer: &Value, said: &BTreeSet<&str>) -> Option<SummaryStatement> {
+    fn statement(&self, answer: &Value, said: &MentionedNumbers) -> Option<SummaryStatement> {
         let text = one_line(answer["text"].as_str()?, SUMMARY_STATEMENT_CHARS_MAX);
         let position = |number: &Value| {
             Some(self.turns.get(usize::try_from(number.as_u64()?).ok()?.checked_sub(1)?)?.position)
@@ -124,8 +126,7 @@ impl<'a> Prompt<'a> {
         let citations: BTreeSet<u32> =
             answer["turns"].as_array()?.iter().filter_map(position).collect();
 
-        let is_supported =
-            !citations.is_empty() && numbers(&text).all(|number| said.contains(number));
+        let is_supported = !citations.is_empty() && said.include_those_of(&text);
         let citations = citations.into_iter().take(CITATIONS_MAX).collect();
         (is_supported && !text.is_empty()).then_some(SummaryStatement { text, citations })
     }
@@ -154,10 +155,6 @@ fn one_line(text: &str, chars_max: usize) -> String {
     let words =
         text.split(|it: char| it.is_whitespace() || it.is_control()).filter(|it| !it.is_empty());
     Vec::from_iter(words).join(" ").chars().take(chars_max).collect()
-}
-
-fn numbers(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|it: char| !it.is_numeric()).filter(|it| !it.is_empty())
 }
 
 #[cfg(test)]
