@@ -16,3 +16,6 @@ pub const CONVERSATION_ATTACHMENT_BYTES_MAX: u64 = 500 << 20;
 pub const CONVERSATION_MESSAGES_MAX: u32 = 1_000;
 /// The most conversations that one task reads or finds.
 pub const CONVERSATIONS_PER_TASK_MAX: usize = 200;
+
+/// The ID of the automatic reply that acknowledges an e-mail. Such replies have a rate limit.
+pub const ACKNOWLEDGEMENT_ID: &str = "acknowledgement";

@@ -5,6 +5,11 @@ use crate::v1::{Agent, Centre, Channel, ChannelCapacity, InterruptionRules, Queu
 /// The value of an interruption rule that allows no interruption.
 pub const NO_INTERRUPTIONS: &str = "none";
 
+/// The field of a chat's form that has the visitor's language.
+pub const CHAT_LANGUAGE_FIELD: &str = "Language";
+/// The fields that the widget adds to the answers of a chat's form.
+pub const CHAT_FORM_FIELDS: [&str; 2] = ["Page", CHAT_LANGUAGE_FIELD];
+
 /// The timeouts of a text queue's conversations. The Queue document describes each of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConversationTimeouts {

@@ -37,7 +37,9 @@ mod transcription_policy;
 pub mod trunk_variables;
 
 pub use caller_id_spellings::caller_id_spellings;
-pub use channel_settings::{ConversationTimeouts, NO_INTERRUPTIONS};
+pub use channel_settings::{
+    CHAT_FORM_FIELDS, CHAT_LANGUAGE_FIELD, ConversationTimeouts, NO_INTERRUPTIONS,
+};
 pub use flow_steps::{
     SENTENCE_CHARS_MAX, SUB_FLOW_DEPTH_MAX, TextPiece, parse_callback_time, text_pieces,
 };

@@ -15,11 +15,12 @@ pub(crate) fn check_comparison(call: &CallExpr) -> Result<(), Error> {
             check_constant(&left.expr, &right.expr)?;
             check_constant(&right.expr, &left.expr)
         }
-        // Only an address has a rule that holds for its parts too.
+        // Only the rules about case hold for the parts of a text too.
         [part] => match call.target.as_deref().map(|it| &it.expr) {
             Some(field @ Expr::Select(select)) if matches!(&*select.field, "from" | "to") => {
                 check_constant(field, &part.expr)
             }
+            Some(converted @ Expr::Call(_)) => check_constant(converted, &part.expr),
             _ => Ok(()),
         },
         _ => Ok(()),
@@ -48,11 +49,20 @@ fn check_constant(field: &Expr, constant: &Expr) -> Result<(), Error> {
         Expr::Ident(name) if name == "channel" && !CHANNELS.contains(&text) => {
             "channel is voice, chat, sms or email"
         }
+        Expr::Call(call) => match call.func_name.as_str() {
+            "lowerAscii" if text.contains(|it: char| it.is_ascii_uppercase()) => {
+                "the result of lowerAscii() has no capitals, so write the text in lower case"
+            }
+            "upperAscii" if text.contains(|it: char| it.is_ascii_lowercase()) => {
+                "the result of upperAscii() has no small letters, so write the text in upper case"
+            }
+            _ => return Ok(()),
+        },
         Expr::Select(select) => {
             let Expr::Ident(parent) = &select.operand.expr else { return Ok(()) };
             match (parent.as_str(), select.field.as_str()) {
                 ("message", "from" | "to") if text.contains(char::is_uppercase) => {
-                    "an address is in lower case"
+                    "a message's addresses have no capitals, so write the text in lower case"
                 }
                 ("now", "time") if !has_form("00:00") => {
                     "now.time is compared as text, so write a time like '09:00'"

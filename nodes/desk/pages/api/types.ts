@@ -2646,6 +2646,7 @@ export interface EmailDetails {
   cc: string[];
   html: string;
   quoted_text: string;
+  awaits_acknowledgement: boolean;
 }
 
 export interface EmailSettings {

@@ -13,6 +13,9 @@ const DEFAULT_COLOUR = '#1d4ed8';
 const TEXT_CHARS_MAX = 4_000;
 const FILE_MEGABYTES_MAX = 5;
 
+/** How long a message stays in the live region. A screen reader would skip one that the next replaces at once. */
+const ANNOUNCEMENT_MS = 10_000;
+
 export interface ChatWindow {
   root: HTMLElement;
   render(news: ChatMessage[]): void;
@@ -134,8 +137,11 @@ export function createChatWindow(chat: VisitorChat, settings: ChatWidgetSettings
       parent.append(announcement);
     }
     // `join` separates the buttons with commas, and skips them if a desk server of the previous release sends none.
-    const spoken = news.map(({ agent, text, attachments, buttons }) => [agent && `${agent}:`, text, ...attachments.map(({ name }) => name), buttons].join(' '));
-    if (spoken.length) announcement.replaceChildren(spoken.join(' '));
+    for (const { agent, text, attachments, buttons } of news) {
+      const spoken = new Text([agent && `${agent}:`, text, ...attachments.map(({ name }) => name), buttons, ''].join(' '));
+      announcement.append(spoken);
+      setTimeout(() => spoken.remove(), ANNOUNCEMENT_MS);
+    }
     if (tab.isOpen && hadFocus?.closest('[hidden]')) firstControl().focus();
   }
 

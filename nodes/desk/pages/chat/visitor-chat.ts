@@ -46,7 +46,7 @@ export class VisitorChat {
   private isStopped = false;
   private typedAt = 0;
 
-  constructor(private readonly url: string, private identity: string, private readonly listener: ChatListener) {
+  constructor(private readonly url: string, private readonly language: string, private identity: string, private readonly listener: ChatListener) {
     const [prefix, user] = [`cordboard-chat:${url}`, subjectOf(identity)];
     this.sharedStorage = new StoredState('localStorage', prefix, user);
     this.tabStorage = new StoredState('sessionStorage', prefix, user);
@@ -326,7 +326,7 @@ export class VisitorChat {
 
   private post(item: Outgoing): Promise<ChatReceipt> {
     const { id, text, name, email, answers, by_email, ends_chat, rating } = item;
-    const { token, url } = this;
+    const { token, url, language } = this;
     const file = this.files.get(id);
     if (file) return request(url, 'upload', { token, body: file, query: { id, name: file.name } });
 
@@ -335,7 +335,7 @@ export class VisitorChat {
     // If the response is lost and the page reloaded, the retry must come from the same visitor.
     this.shareToken();
     this.tabStorage.write(this.tab);
-    return request(url, 'conversations', { token, body: { id, text, name, email, answers, by_email, page: location.origin + location.pathname } });
+    return request(url, 'conversations', { token, body: { id, text, name, email, answers, by_email, language, page: location.origin + location.pathname } });
   }
 }
 

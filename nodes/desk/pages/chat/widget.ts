@@ -37,7 +37,8 @@ function createShadowRoot(host: HTMLElement): ShadowRoot {
 
 function install({ src, dataset }: HTMLScriptElement): void {
   const url = new URL(`${dataset['tenant'] ?? 'main'}/${dataset['inbox'] ?? ''}/`, src).href;
-  const { language, texts } = chooseLanguage([dataset['language'], document.documentElement.lang, ...navigator.languages]);
+  const tags = [dataset['language'], document.documentElement.lang, ...navigator.languages];
+  const { language, texts } = chooseLanguage(tags);
   const host = document.createElement('cordboard-chat');
   const shadow = createShadowRoot(host);
   let settings: ChatWidgetSettings | undefined;
@@ -56,7 +57,7 @@ function install({ src, dataset }: HTMLScriptElement): void {
     chat?.stop();
     view?.root.remove();
     view = undefined;
-    chat = new VisitorChat(url, jwt, { changed: (news) => view?.render(news), loggedOut: () => { switchTo(''); } });
+    chat = new VisitorChat(url, tags.find(Boolean) ?? language, jwt, { changed: (news) => view?.render(news), loggedOut: () => { switchTo(''); } });
     show();
   }
 

@@ -12,12 +12,12 @@ import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
-import { ChannelIcon } from './channels.tsx';
 import { ConversationPanel } from './conversation-panel.tsx';
 import { CustomerCard } from './customer-card.tsx';
 import { customerName } from './customer-name.ts';
 import { FindDialog } from './find-dialog.tsx';
 import { conversationStates, t } from './messages.ts';
+import { ConversationIcon } from './voicemail.tsx';
 import { useConversations, useOwnConversations, useWorkspace } from './workspace.ts';
 import { WriteButton } from './write-dialog.tsx';
 
@@ -54,12 +54,12 @@ export default function AgentConversations({ agent }: { agent: DeskAgent }): VNo
   }
 
   const tab = (id: string, index: number): VNode => {
-    const [{ conversation, live } = {}, unread] = [views[index], id === shown ? 0 : workspace.unread(id).length];
+    const [{ conversation, live, messages } = {}, unread] = [views[index], id === shown ? 0 : workspace.unread(id).length];
     const hasFailed = workspace.drafts.get(id).outbox.some(({ error }) => error);
     return (
       <button key={id} id={`conversation-${id}`} type="button" role="tab" aria-selected={id === shown} aria-controls={PANEL_ID} tabIndex={id === shown ? 0 : -1}
         onClick={() => workspace.select(id, { focus: true })}>
-        {conversation && <ChannelIcon channel={conversation.channel} />}
+        {conversation && <ConversationIcon channel={conversation.channel} messages={messages} />}
         <bdi>{conversation ? customerName(conversation.customer) : common.loading}</bdi>
         {live?.state === 'CONVERSATION_STATE_WRAP_UP' && <span class="badge warning">{conversationStates[live.state]}</span>}
         {hasFailed && <span class="badge danger" role="img" aria-label={t.notSent}><Icon name="warning" /></span>}

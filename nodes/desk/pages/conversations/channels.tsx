@@ -20,5 +20,9 @@ export function isText(channel: Channel | undefined): boolean {
 
 /** The icon of a channel, which screen readers announce by the channel's name. */
 export function ChannelIcon({ channel }: { channel: Channel }): VNode {
-  return <span class="conversation-channel" role="img" aria-label={channelLabels[channel]} title={channelLabels[channel]}><Icon name={ICONS[channel]} /></span>;
+  return <NamedIcon icon={ICONS[channel]} label={channelLabels[channel]} />;
+}
+
+export function NamedIcon({ icon, label }: { icon: IconName, label: string }): VNode {
+  return <span class="conversation-channel" role="img" aria-label={label} title={label}><Icon name={icon} /></span>;
 }

@@ -11,10 +11,11 @@ import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
-import { ChannelIcon, channelLabels } from './channels.tsx';
+import { channelLabels } from './channels.tsx';
 import { customerName } from './customer-name.ts';
 import { t } from './messages.ts';
 import { chime, notify, requestNotifications } from './notifications.ts';
+import { ConversationIcon } from './voicemail.tsx';
 import { actOn, useConversations, useOwnConversations, useWorkspace, type Workspace } from './workspace.ts';
 
 const OFFER_CHIME_INTERVAL_MS = 4000;
@@ -92,7 +93,7 @@ export default function ConversationBanner({ isDeskShown }: { isDeskShown: boole
 
 function Offer({ offer, isDeskShown }: { offer: LiveConversation, isDeskShown: boolean }): VNode {
   const [{ session }, names, workspace, id] = [useApp(), useNames(), useWorkspace(), String(offer.id)];
-  const conversation = useConversations([id])[0]?.conversation;
+  const { conversation, messages } = useConversations([id])[0] ?? {};
   const queue = names.queue(offer.queue);
   // eslint-disable-next-line react-hooks/exhaustive-deps -- one notification lasts as long as the offer
   useEffect(() => notify(id, t.newConversation, `${channelLabels[offer.channel]} · ${queue}`), [id]);
@@ -103,7 +104,7 @@ function Offer({ offer, isDeskShown }: { offer: LiveConversation, isDeskShown: b
   const details = [conversation && customerName(conversation.customer), conversation?.subject, queue, offer.transferred_by && t.transferredBy(names.agent(offer.transferred_by))];
   return (
     <p class="banner">
-      <ChannelIcon channel={offer.channel} />
+      <ConversationIcon channel={offer.channel} messages={messages} />
       <span class="conversation-offer-text" role="alert">{t.newConversation}: <bdi>{details.filter(Boolean).join(' · ')}</bdi></span>
       <Timer untilMs={offer.until_ms} />
       <Button icon="check" variant="primary" shortcut="o" onClick={async () => await withErrorToast(() => actOn(id, 'ACCEPT')) && show(workspace, id, isDeskShown)}>{t.accept}</Button>

@@ -1,6 +1,7 @@
 // One conversation with its transcript and its actions, for the agent who has it or for a supervisor who reads along.
 import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
+import { t as agentTexts } from '../agent/messages.ts';
 import { can } from '../api/client.ts';
 import { hasAgentAssist } from '../api/cluster-version.ts';
 import { HandoverSummary } from '../assist/summary-views.tsx';
@@ -52,6 +53,8 @@ export function ConversationPanel({ id }: { id: string }): VNode {
   const canReopen = (!live || state === 'CONVERSATION_STATE_WRAP_UP') && channel !== 'CHANNEL_CHAT' && can(session, 'Conversations/ActOnConversation');
   const isAssisted = isOwn && hasAgentAssist(session) && can(session, 'Assist/SuggestSummary');
   const lastRequest = messages.findLast(({ kind }) => kind === 'CONVERSATION_MESSAGE_KIND_CUSTOMER')?.number;
+  // A removal deletes the summaries, which may repeat the removed text.
+  const lastRemoval = messages.findLast(({ event }) => event === 'CONVERSATION_NOTE_EVENT_CONTENT_REMOVED')?.number;
   const typist = view.isCustomerTyping ? customerName(customer) : view.isAgentTyping && !isOwn && names.agent(agent);
   return (
     <div class="conversation-panel">
@@ -59,7 +62,7 @@ export function ConversationPanel({ id }: { id: string }): VNode {
         <div>
           <h2><bdi>{subject || customerName(customer)}</bdi></h2>
           <p class="muted">
-            {[channelLabels[channel], names.queue(queue), !isOwn && names.agent(agent), describeState(live ?? conversation, names)].filter(Boolean).join(' · ')}{' '}
+            {[hasVoicemail ? agentTexts.voicemail : channelLabels[channel], names.queue(queue), !isOwn && names.agent(agent), describeState(live ?? conversation, names)].filter(Boolean).join(' · ')}{' '}
             {live && <Timer sinceMs={live.since_ms} untilMs={state === 'CONVERSATION_STATE_WRAP_UP' ? live.until_ms : 0} />}
             {live?.follow_up_ms ? <> <span class="badge info">{t.followUpAt(formatTimestamp(live.follow_up_ms))}</span></> : null}
             {live?.customer_away && !live.customer_left && <> <span class="badge warning" role="status">{t.visitorAway}</span></>}
@@ -69,7 +72,7 @@ export function ConversationPanel({ id }: { id: string }): VNode {
         {canReopen && <TakeButton id={id} action="REOPEN" />}
       </header>
       {warning}
-      {isAssisted && live.transferred_by && <HandoverSummary source={{ conversation_id: id }} />}
+      {isAssisted && live.transferred_by && <HandoverSummary key={lastRemoval} source={{ conversation_id: id }} />}
       <Transcript conversation={id} customer={customer} messages={messages} isLive
         menu={(message) => <MessageMenu conversation={id} message={message} canForward={Boolean(canWrite) && isOwn && hasMailbox} />}>
         {pending.map((message) => <Pending key={message.id} conversation={id} message={message} />)}
@@ -79,7 +82,7 @@ export function ConversationPanel({ id }: { id: string }): VNode {
         <Composer conversation={id} channel={channel} queue={queue} canReply={isOwn && !hasVoicemail} replyToAll={replyToAll} request={isAssisted ? lastRequest : undefined}
           beforeReply={state === 'CONVERSATION_STATE_WAITING_FOR_CUSTOMER' ? () => actOn(id, 'ACCEPT') : undefined} />
       )}
-      {isOwn && <DispositionForm conversation={live} messages={messages} isAssisted={isAssisted} />}
+      {isOwn && <DispositionForm conversation={live} messages={messages} isAssisted={isAssisted} lastRemoval={lastRemoval} />}
     </div>
   );
 }

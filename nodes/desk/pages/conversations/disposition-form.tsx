@@ -22,7 +22,15 @@ interface Values {
   note: string;
 }
 
-export function DispositionForm({ conversation, messages, isAssisted }: { conversation: LiveConversation, messages: readonly ConversationMessage[], isAssisted: boolean }): VNode {
+interface DispositionFormProps {
+  conversation: LiveConversation;
+  messages: readonly ConversationMessage[];
+  isAssisted: boolean;
+  /** The number of the last note about removed content. A new one replaces the summary. */
+  lastRemoval: number | undefined;
+}
+
+export function DispositionForm({ conversation, messages, isAssisted, lastRemoval }: DispositionFormProps): VNode {
   const [{ session }, id] = [useApp(), String(conversation.id)];
   const [edited, setEdited] = useState<Values>();
   const { disposition, note } = edited ?? { disposition: conversation.disposition, note: conversation.disposition_note };
@@ -68,7 +76,7 @@ export function DispositionForm({ conversation, messages, isAssisted }: { conver
             )}
           </Field>
           {isWrapUp && isAssisted && (
-            <SummaryReview source={{ conversation_id: id }} queue={conversation.queue} messages={messages} choices={choices} disposition={disposition}
+            <SummaryReview key={lastRemoval} source={{ conversation_id: id }} queue={conversation.queue} messages={messages} choices={choices} disposition={disposition}
               onChoose={(choice) => edit({ disposition: choice, note }, 0)} />
           )}
         </div>

@@ -172,6 +172,36 @@ fn autoresponder_loop_stops_after_one_reply() -> anyhow::Result<()> {
 }
 
 #[test]
+fn flow_decides_which_emails_are_acknowledged() -> anyhow::Result<()> {
+    let (fixture, servers) = lease(ACKNOWLEDGEMENT, |_| Ok(()))?;
+    let inbox = servers.inbox(&servers.password_logins(), ACKNOWLEDGEMENT);
+    let flow = "---\nkind: Flow\nname: sort\nsteps: [{ when: { expr: \"message.subject == 'Pills'\" }, hang-up: true }]\n";
+    fixture
+        .cluster
+        .apply(&(inbox.replace("{ queue: mail }", "{ flow: sort, queue: mail }") + flow))?;
+    let api = &fixture.api;
+
+    // A mailbox task that has begun before the change may still take the first e-mail.
+    servers.send(KIM, "Subject: Order\n\nHello")?;
+    servers.wait_for_email(KIM, 1)?;
+    servers.send(ROBOT, "Subject: Pills\n\nCheap")?;
+    api.wait_for_state(&wait_for_subject(api, "Pills")?, "closed")?;
+    servers.send(KIM, "Subject: Another order\n\nHello")?;
+    servers.send(ROBOT, "Subject: News\nList-Id: <news.example.net>\n\nOffers")?;
+    for subject in ["Another order", "News"] {
+        let id = wait_for_subject(api, subject)?;
+        api.wait_until(&id, "the flow has queued it", |it| {
+            it["state"] == "queued" || it["state"] == "offered"
+        })?;
+    }
+
+    servers.send(SAM, "Subject: Question\n\nHello")?;
+    assert_eq!(servers.wait_for_email(SAM, 1)?["auto-submitted"], "auto-replied");
+    assert_eq!(servers.call(&json!(["submissions"]))?, 2);
+    Ok(())
+}
+
+#[test]
 fn uidvalidity_change_imports_no_duplicate_and_no_erased_mail() -> anyhow::Result<()> {
     let (fixture, servers) = lease(&format!("import_days: 2, {ACKNOWLEDGEMENT}"), |servers| {
         for (subject, age_hours) in [("Ancient", 200), ("Old", 49), ("Recent", 5)] {

@@ -133,9 +133,13 @@ impl Client {
 
     /// Opens a visitor's session, sends the first message, and returns the conversation's ID.
     async fn start_chat(&mut self) -> anyhow::Result<u64> {
+        self.start_chat_in("").await
+    }
+
+    async fn start_chat_in(&mut self, language: &str) -> anyhow::Result<u64> {
         self.token = text(&self.chat("session", &json!({})).await?["token"]);
-        let receipt =
-            self.chat("conversations", &json!({ "id": "first", "text": "Hello" })).await?;
+        let message = json!({ "id": "first", "text": "Hello", "language": language });
+        let receipt = self.chat("conversations", &message).await?;
         self.token = text(&receipt["token"]);
         Ok(text(&receipt["conversation"]).parse()?)
     }

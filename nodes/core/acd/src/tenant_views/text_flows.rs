@@ -3,8 +3,6 @@
 //! This only reads the tenant, so it may see what the customer has written. The result names a position or a
 //! queue, and contains none of that text.
 
-use core_types::SUB_FLOW_DEPTH_MAX;
-use core_types::language_tags;
 use core_types::v1::flow_step::Kind as StepKind;
 use core_types::v1::text_flow_advance::Outcome;
 use core_types::v1::{
@@ -12,6 +10,7 @@ use core_types::v1::{
     InboxType, PromptTranslation, Question, SpeechPart, TextFlowAdvance, TextFlowPosition,
     TextFlowState,
 };
+use core_types::{CHAT_LANGUAGE_FIELD, SUB_FLOW_DEPTH_MAX, language_tags};
 use expressions::{Error, MessageFacts};
 
 use crate::config_document::{self, Action, Target};
@@ -103,7 +102,13 @@ impl Tenant {
     pub fn run_text_flow(&self, input: &TextFlowInput) -> Option<TextFlowRun> {
         let cx: &Context = &self.cx;
         let row = &cx.conversations[cx.conversations.find(input.due.conversation)?];
-        let state = row.rules.as_ref().filter(|it| it.is_flow_due)?.flow.clone();
+        let mut state = row.rules.as_ref().filter(|it| it.is_flow_due)?.flow.clone();
+        if state.language.is_empty() {
+            let field = input.first.form.iter().find(|(name, _)| name == CHAT_LANGUAGE_FIELD);
+            state.language =
+                field.and_then(|(_, tag)| language_tags::normalise(tag)).unwrap_or_default();
+        }
+
         let inbox = cx.document("Inbox", &row.inbox).and_then(config_document::inbox);
         let can_write =
             inbox.is_some_and(|it| matches!(it.r#type(), InboxType::Chat | InboxType::Sms));

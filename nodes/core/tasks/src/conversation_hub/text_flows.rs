@@ -6,10 +6,11 @@
 use std::{collections::HashMap, time::Duration};
 
 use acd::{DueFlow, MessageFacts, TextFlowInput, TextFlowRun};
+use api_types::{CHAT_FORM_FIELDS, message_limits::ACKNOWLEDGEMENT_ID};
 use futures::future::join_all;
 use proto::v1::{
     AdvanceTextFlows, Conversation, ConversationMessage, ConversationMessageKind, MessageRange,
-    NewMessage, TextFlowAdvance, command,
+    NewMessage, TextFlowAdvance, command, text_flow_advance::Outcome,
 };
 use tokio::time::sleep;
 use tonic::{Code, Status};
@@ -75,9 +76,13 @@ impl TenantHub {
 
         let mut sending = Vec::new();
         for (due, run) in self.read_shard(run_all).await? {
-            let inbox = firsts.get(&due.conversation).and_then(|it| tenant.inbox(&it.inbox));
+            let first = firsts.get(&due.conversation);
+            let inbox = first.and_then(|it| tenant.inbox(&it.inbox));
             let new = inbox.map(|it| tenant.new_message(it)).unwrap_or_default();
-            sending.push(Box::pin(self.send_messages(new, due, run)));
+            let is_queued = matches!(run.advance.outcome, Some(Outcome::Queue(_)));
+            let acknowledgement =
+                first.filter(|_| is_queued).and_then(|it| acknowledgement(&tenant, it));
+            sending.push(Box::pin(self.send_messages(new, due, run, acknowledgement)));
         }
         let flows: Vec<TextFlowAdvance> = join_all(sending).await.into_iter().flatten().collect();
         if flows.is_empty() {
@@ -113,7 +118,16 @@ impl TenantHub {
         new: NewMessage,
         due: DueFlow,
         run: TextFlowRun,
+        acknowledgement: Option<Box<NewMessage>>,
     ) -> Option<TextFlowAdvance> {
+        // The store refuses an acknowledgement that is over its limits, which is no fault.
+        if let Some(acknowledgement) = acknowledgement
+            && let Err(status) = Box::pin(self.append(acknowledgement)).await
+            && status.code() != Code::FailedPrecondition
+        {
+            return None;
+        }
+
         let TextFlowRun { messages, mut advance, .. } = run;
         let turn = advance.state.as_ref()?.turn;
         for (index, message) in messages.into_iter().enumerate() {
@@ -144,6 +158,30 @@ impl TenantHub {
     }
 }
 
+/// Returns the acknowledgement of a conversation's first e-mail, which has waited so that spam gets none.
+fn acknowledgement(
+    tenant: &ConversationTenant,
+    conversation: &Conversation,
+) -> Option<Box<NewMessage>> {
+    let first = conversation.messages.first().filter(|it| it.number == 1)?;
+    let inbox = tenant.inbox(&conversation.inbox)?;
+    let text = inbox.email.as_ref()?.acknowledgement.trim();
+    let message = ConversationMessage {
+        id: ACKNOWLEDGEMENT_ID.to_owned(),
+        kind: ConversationMessageKind::AutoReply.into(),
+        text: text.to_owned(),
+        ..ConversationMessage::default()
+    };
+    (first.email.as_ref()?.awaits_acknowledgement && !text.is_empty()).then(|| {
+        Box::new(NewMessage {
+            conversation: conversation.id,
+            customer: conversation.customer.clone(),
+            message: Some(message),
+            ..tenant.new_message(inbox)
+        })
+    })
+}
+
 /// The answers to a chat's form are stored as `notices` of its first message.
 fn facts(
     tenant: &ConversationTenant,
@@ -153,7 +191,8 @@ fn facts(
     let message = conversation.messages.first()?;
     let customer = conversation.customer.clone().unwrap_or_default();
     let chat = tenant.inbox(&conversation.inbox).and_then(|it| it.chat.as_ref());
-    let questions = chat.iter().flat_map(|it| &it.questions).map(String::as_str).chain(["Page"]);
+    let questions =
+        chat.iter().flat_map(|it| &it.questions).map(String::as_str).chain(CHAT_FORM_FIELDS);
     let answer = |question: &str| {
         let answer = notices.iter().find_map(|it| it.strip_prefix(question)?.strip_prefix(": "))?;
         Some((question.to_owned(), answer.to_owned()))

@@ -104,6 +104,7 @@ fn mailbox_config(directory: &Directory, job: &ScheduledJob) -> Option<MailboxCo
             queue: inbox.route.as_ref()?.queue.clone(),
             subscriptions: subscriptions(directory, [tenant]),
             masks_card_data: inbox.mask_card_data,
+            has_flow: !inbox.route.as_ref()?.flow.is_empty(),
         },
     })
 }

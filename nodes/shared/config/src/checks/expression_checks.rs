@@ -43,8 +43,29 @@ pub(crate) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError
     errors
 }
 
-/// Warns if a submitted flow makes a variable secret that a stored expression reads.
 pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
+    let mut warnings = new_secret_warnings(change);
+    warnings.extend(change.incoming.iter().filter_map(address_key_warning));
+    warnings
+}
+
+/// Warns about an e-mail address with capitals, which no sender would match.
+fn address_key_warning(parsed: &ParsedDocument) -> Option<DocumentError> {
+    let keys = table_in(&parsed.document)?.rows.iter().map(|row| &row.key);
+    let mut keys = keys.filter(|key| key.contains('@') && key.contains(char::is_uppercase));
+    let first = keys.next()?;
+    let others = keys.count();
+    let subject = if others == 0 {
+        format!("the key {first}")
+    } else {
+        format!("{first} and {others} other keys")
+    };
+    let message = format!("a message's addresses have no capitals, so none matches {subject}");
+    Some(field_error(parsed, "rows", message, "e-mail addresses in lower case"))
+}
+
+/// Warns if a submitted flow makes a variable secret that a stored expression reads.
+fn new_secret_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
     let warnings = change.incoming.iter().filter_map(|parsed| {
         let known =
             change.before.get(&parsed.key).map(|it| secret_variables(it)).unwrap_or_default();

@@ -7,9 +7,9 @@ use api_types::v1::{
     Action, Document, DocumentError, FlowStep, PromptTranslation, action, document::Kind, flow_step,
 };
 
-use super::pending_change::PendingConfigChange;
+use super::{ivr_extension_checks::documents, pending_change::PendingConfigChange};
 use crate::model::{
-    document_kinds::DocumentKind,
+    document_kinds::{self, DocumentKind},
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, field_error},
     reached_documents::reached_documents,
@@ -30,53 +30,77 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
             Some(Kind::Flow(flow)) => {
                 let mut seen = BTreeSet::from([""]);
                 for (index, step) in flow.steps.iter().enumerate() {
-                    let (key, languages) = languages_set(&change.after, parsed, step);
+                    let (languages, called) = languages_set(&change.after, &parsed.document, step);
+                    let key = if called.is_empty() { "set.language" } else { "call" };
                     let field = format!("steps[{index}].{key}");
                     for language in languages.into_iter().filter(|it| seen.insert(*it)) {
                         warnings.extend(
                             voice_warning(parsed, &field, language).filter(|_| key != "call"),
                         );
-                        warnings.extend(translation_warning(
-                            &change.after,
-                            parsed,
-                            (index, &field),
-                            language,
-                        ));
+                        let names = untranslated(&change.after, &parsed.document, index, language);
+                        warnings.extend(translation_warning(parsed, &field, language, &names));
                     }
                 }
             }
             _ => {}
         }
     }
+
+    let flows = change.incoming.iter().filter(|it| it.key.kind.name == "Flow");
+    let tenants: BTreeSet<&str> = flows.map(|it| &*it.document.tenant).collect();
+    let stored = tenants.into_iter().flat_map(|tenant| documents(&change.after, "Flow", tenant));
+    warnings.extend(
+        stored.filter(|it| !change.is_incoming(it)).filter_map(|it| caller_warning(change, it)),
+    );
     warnings
 }
 
-/// Returns a step's field, and the languages that it or its sub-flows can set.
+/// Warns if a stored flow lacks a language that a submitted sub-flow sets.
+fn caller_warning(change: &PendingConfigChange<'_>, caller: &Document) -> Option<DocumentError> {
+    let Some(Kind::Flow(flow)) = &caller.kind else { return None };
+    flow.steps.iter().enumerate().find_map(|(index, step)| {
+        let (languages, called) = languages_set(&change.after, caller, step);
+        let parsed = called
+            .into_iter()
+            .find_map(|it| change.incoming_by_key.get(&document_kinds::key(it)?))?;
+        languages.into_iter().filter(|it| !it.is_empty()).find_map(|language| {
+            translation_warning(
+                parsed,
+                "steps",
+                language,
+                &untranslated(&change.after, caller, index, language),
+            )
+        })
+    })
+}
+
+/// Returns the languages that a step of `flow` or its sub-flows can set, and those sub-flows.
 fn languages_set<'a>(
     store: &'a DocumentStore,
-    parsed: &ParsedDocument,
+    flow: &Document,
     step: &'a FlowStep,
-) -> (&'static str, Vec<&'a str>) {
+) -> (Vec<&'a str>, Vec<&'a Document>) {
     let mut languages = Vec::new();
-    let mut called = BTreeSet::new();
+    let mut called = Vec::new();
+    let mut names = BTreeSet::new();
     let mut pending = vec![step];
     while let Some(step) = pending.pop() {
         match &step.kind {
             Some(flow_step::Kind::Set(set)) => languages.push(set.language.as_str()),
             Some(flow_step::Kind::Act(Action { kind: Some(action::Kind::Call(name)) }))
-                if called.insert(name) =>
+                if names.insert(name) =>
             {
-                if let Some(Kind::Flow(flow)) = store
-                    .find("Flow", &parsed.document.tenant, name)
-                    .and_then(|it| it.kind.as_ref())
+                if let Some(document) = store.find("Flow", &flow.tenant, name)
+                    && let Some(Kind::Flow(sub_flow)) = &document.kind
                 {
-                    pending.extend(flow.steps.iter().rev());
+                    pending.extend(sub_flow.steps.iter().rev());
+                    called.push(document);
                 }
             }
             _ => {}
         }
     }
-    (if called.is_empty() { "set.language" } else { "call" }, languages)
+    (languages, called)
 }
 
 fn voice_warning(parsed: &ParsedDocument, field: &str, language: &str) -> Option<DocumentError> {
@@ -93,19 +117,19 @@ fn voice_warning(parsed: &ParsedDocument, field: &str, language: &str) -> Option
 }
 
 /// Names what follows the step that sets a language, here or in other flows and queues, and lacks that language.
-fn translation_warning(
+fn untranslated(
     store: &DocumentStore,
-    parsed: &ParsedDocument,
-    (index, field): (usize, &str),
+    document: &Document,
+    index: usize,
     language: &str,
-) -> Option<DocumentError> {
-    let Some(Kind::Flow(flow)) = &parsed.document.kind else { return None };
+) -> Vec<String> {
+    let Some(Kind::Flow(flow)) = &document.kind else { return Vec::new() };
     let mut rest = flow.clone();
     rest.steps.drain(..=index);
     rest.steps.truncate(rest.steps.iter().position(always_leaves).map_or(usize::MAX, |at| at + 1));
-    let rest = Document { kind: Some(Kind::Flow(rest)), ..Document::clone(&parsed.document) };
+    let rest = Document { kind: Some(Kind::Flow(rest)), ..document.clone() };
 
-    let default = store.language_of(&parsed.document.tenant);
+    let default = store.language_of(&document.tenant);
     let is_default = primary(language) == primary(if default.is_empty() { "en" } else { &default });
     let lacks = |texts: &[PromptTranslation]| {
         let has_own = closest(texts, |it| &it.language, language).is_some();
@@ -129,8 +153,15 @@ fn translation_warning(
 
     let reached = reached_documents(store, [&rest], &["Flow", "Queue", "Prompt"]);
     let names = reached.into_iter().filter(is_untranslated).filter_map(DocumentKind::of);
-    let names: Vec<String> =
-        names.take(NAMED_MAX).map(|(kind, name)| format!("{} {name}", kind.name)).collect();
+    names.take(NAMED_MAX).map(|(kind, name)| format!("{} {name}", kind.name)).collect()
+}
+
+fn translation_warning(
+    parsed: &ParsedDocument,
+    field: &str,
+    language: &str,
+    names: &[String],
+) -> Option<DocumentError> {
     (!names.is_empty()).then(|| {
         let message =
             format!("customers get another language than {language} in {}", names.join(", "));

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use api_types::sms;
 use api_types::v1::{
     Channel, Document, DocumentError, FlowStep, Inbox, InboxType, SmsIntent, Target, action,
     document::Kind, flow_step::Kind as StepKind, target,
 };
+use api_types::{CHAT_FORM_FIELDS, sms};
 
 use super::{ivr_extension_checks::documents, pending_change::PendingConfigChange};
 use crate::model::{
@@ -146,13 +146,18 @@ fn keyword_button<'a>(
 fn question_warning(store: &DocumentStore, parsed: &ParsedDocument) -> Option<DocumentError> {
     let is_asked = |question: &String| {
         let mut inboxes = documents(store, "Inbox", &parsed.document.tenant);
-        question == "Page"
+        CHAT_FORM_FIELDS.contains(&question.as_str())
             || inboxes.any(|it| matches!(&it.kind, Some(Kind::Inbox(it)) if it.chat.iter().any(|it| it.questions.contains(question))))
     };
     expressions_of(&parsed.document).iter().find_map(|used| {
         let question = used.expression.reads().questions.iter().find(|it| !is_asked(it))?;
         let message = format!("no inbox asks the question {question:?}");
-        Some(field_error(parsed, &used.field, message, "one of an inbox's chat.questions, or Page"))
+        Some(field_error(
+            parsed,
+            &used.field,
+            message,
+            "one of an inbox's chat.questions, Page or Language",
+        ))
     })
 }
 

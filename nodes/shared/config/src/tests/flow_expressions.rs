@@ -160,6 +160,24 @@ fn new_steps_wait_for_cluster_version_16() {
 }
 
 #[test]
+fn language_of_a_sub_flow_is_checked_against_its_stored_callers() {
+    let deep = |language| {
+        format!(
+            "--- {{ kind: Flow, name: deep, steps: [{{ set: {{ language: {language} }} }}] }}\n"
+        )
+    };
+    let callers = flow("{ call: mid }, { say: { text: { en: Hello, de: Hallo } } }")
+        + "--- { kind: Flow, name: mid, steps: [{ call: deep }] }\n";
+    let centre = stored(&(callers + &deep("en")));
+    for (language, expected) in
+        [("de", &[][..]), ("es", &["customers get another language than es in Flow f"])]
+    {
+        let plan = check_text(&centre, &deep(language)).unwrap_or_else(|errors| panic!("{errors}"));
+        assert_eq!(Vec::from_iter(plan.warnings.iter().map(|it| &it.message)), expected);
+    }
+}
+
+#[test]
 fn syntax_without_effect_gets_a_warning() {
     let centre = stored(CENTRE);
     let warnings = |text: &str| {
@@ -179,6 +197,10 @@ fn syntax_without_effect_gets_a_warning() {
             "after their voicemail goes on to a queue",
         ),
         ("{ kind: Prompt, name: p, text: 'Hello {name}' }".into(), "{name} is not replaced"),
+        (
+            "{ kind: Table, name: u, rows: { Kim@example.com: {} } }".into(),
+            "none matches the key Kim@",
+        ),
         ("{ kind: Prompt, name: p, text: '<speak>Hello</speak>' }".into(), "SSML tags"),
         (flow("{ say: { text: 'Hello {nmae}' } }"), "sets the variable \"nmae\""),
         (flow("{ set: { language: nl } }, { queue: q }"), "no built-in voice for nl"),

@@ -54,15 +54,20 @@ impl Mailbox<'_> {
             channel: Channel::Email.into(),
             queue: self.operation.queue.clone(),
             customer: Some(customer(&email)),
-            acknowledgement: is_acknowledged.then(|| ConversationMessage {
-                text: acknowledgement.to_owned(),
-                ..ConversationMessage::default()
+            acknowledgement: (is_acknowledged && !self.operation.has_flow).then(|| {
+                ConversationMessage {
+                    text: acknowledgement.to_owned(),
+                    ..ConversationMessage::default()
+                }
             }),
             message: Some(to_message(email, answered_text.as_deref())),
             received_ms: arrival.at_ms,
             masks_card_data: self.operation.masks_card_data,
             ..NewMessage::default()
         };
+        if let Some(details) = message.message.as_mut().and_then(|it| it.email.as_mut()) {
+            details.awaits_acknowledgement = is_acknowledged && self.operation.has_flow;
+        }
         if let Some(message) = message.message.as_mut().filter(|_| arrival.was_answered) {
             message.set_kind(Kind::Automatic);
             message.notices.push(ANSWERED.to_owned());
@@ -129,6 +134,7 @@ fn to_message(email: Email, answered_text: Option<&str>) -> ConversationMessage 
             cc: email.cc,
             html: email.html,
             quoted_text: quoted_text.to_owned(),
+            awaits_acknowledgement: false,
         }),
         notices: email.notices,
         delivery: delivery.into(),

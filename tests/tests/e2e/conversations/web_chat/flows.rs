@@ -105,5 +105,13 @@ fn menu_survives_its_leader_and_messages_are_sorted() -> anyhow::Result<()> {
         runtime.block_on(wait_for(&visitor, &mut cursor, &mut seen, count, state))?;
     }
     ensure!(seen.len() == 3 && api.conversation(&chat)?["queue"] == "web-sales", "{seen:?}");
+
+    for (client, language, greeting) in [(2, "es_mx", "Bienvenido"), (3, "<nl>", "Welcome")] {
+        let mut visitor = Proxy::new(api.desk)?.client(client);
+        runtime.block_on(visitor.start_chat_in(language))?;
+        let (mut cursor, mut seen) = (json!({}), Vec::new());
+        runtime.block_on(wait_for(&visitor, &mut cursor, &mut seen, 2, "menu"))?;
+        ensure!(seen[0]["text"].as_str().is_some_and(|it| it.starts_with(greeting)), "{seen:?}");
+    }
     Ok(())
 }

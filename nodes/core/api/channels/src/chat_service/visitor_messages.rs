@@ -1,5 +1,6 @@
 //! Checks what a chat visitor sends, and builds the message to store.
 
+use api_types::{CHAT_FORM_FIELDS, language_tags};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use proto::v1::{
     ChatAttachment, ChatSettings, ChatTokenClaims, ConversationAttachment, ConversationMessage,
@@ -19,7 +20,7 @@ const SUBJECT_BYTES: usize = 100;
 const ID_SEPARATOR: char = ':';
 
 /// Returns the first message of a conversation. Its notices, which only agents see, have the answers to
-/// the inbox's questions and the visitor's page.
+/// the inbox's questions, and the visitor's page and language.
 pub(super) fn first_message(
     settings: &ChatSettings,
     claims: &ChatTokenClaims,
@@ -30,7 +31,9 @@ pub(super) fn first_message(
     let page = request.page.split(['?', '#']).next().unwrap_or_default();
     let answers = settings.questions.iter().zip(&request.answers);
     let details = answers.map(|(question, answer)| (question.as_str(), answer.as_str()));
-    let details = details.chain([("Page", page)]).filter(|(_, value)| !value.trim().is_empty());
+    let language = language_tags::normalise(&request.language).unwrap_or_default();
+    let details = details.chain(CHAT_FORM_FIELDS.into_iter().zip([page, &language]));
+    let details = details.filter(|(_, value)| !value.trim().is_empty());
     let notices =
         details.map(|(label, value)| format!("{label}: {}", one_line(value, NAME_BYTES_MAX)));
     let message = message(claims, &request.id, Kind::Customer, &request.text)?;

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
+use api_types::message_limits::ACKNOWLEDGEMENT_ID;
 use api_types::{
     TenantName,
     message_limits::{CONVERSATION_ATTACHMENT_BYTES_MAX, CONVERSATION_MESSAGES_MAX},
@@ -217,6 +218,10 @@ impl<'a> Planner<'a> {
         if let Some(reason) = Box::pin(self.plan_event(id, new, &message)).await? {
             return Ok(refused(reason));
         }
+        let is_acknowledgement = kind == Kind::AutoReply && message.id == ACKNOWLEDGEMENT_ID;
+        if is_acknowledgement && !self.claim_acknowledgement(id, new).await? {
+            return Ok(refused("the address or the inbox has had its share of acknowledgements"));
+        }
 
         // The other recipients of a customer's e-mail can answer it too.
         let mut hashes = vec![hash];
@@ -235,8 +240,18 @@ impl<'a> Planner<'a> {
             self.entry.fingerprints.push(fingerprint);
         }
 
-        if is_new && kind == Kind::Customer {
-            self.acknowledge(id, new).await?;
+        if let Some(template) =
+            new.acknowledgement.as_ref().filter(|_| is_new && kind == Kind::Customer)
+            && self.claim_acknowledgement(id, new).await?
+        {
+            let acknowledgement = ConversationMessage {
+                id: ACKNOWLEDGEMENT_ID.to_owned(),
+                kind: Kind::AutoReply.into(),
+                text: template.text.clone(),
+                email: template.email.clone(),
+                ..ConversationMessage::default()
+            };
+            self.push(id, new, acknowledgement, Vec::new());
         }
         Ok(StoredMessage { conversation: id, number, ..StoredMessage::default() })
     }
@@ -429,9 +444,9 @@ impl<'a> Planner<'a> {
         header.last_message
     }
 
-    /// Adds the acknowledgement of a new conversation. An autoresponder that answers it gets no other.
-    async fn acknowledge(&mut self, id: u64, new: &NewMessage) -> Result<(), Error> {
-        let Some(template) = &new.acknowledgement else { return Ok(()) };
+    /// Marks a conversation as acknowledged, unless a limit forbids that. An autoresponder that answers the
+    /// acknowledgement therefore gets no other.
+    async fn claim_acknowledgement(&mut self, id: u64, new: &NewMessage) -> Result<bool, Error> {
         let (inbox, address) = sender(new);
         let since_ms = self.now_ms.saturating_sub(DAY_MS);
 
@@ -443,7 +458,7 @@ impl<'a> Planner<'a> {
         let (tenant, inbox_name) = (Value::from(self.tenant), Value::from(inbox.as_str()));
         let params = [tenant.clone(), inbox_name.clone(), address.into(), Value::Time(since_ms)];
         if is_in_batch || !self.tx.query(sql, &params).await?.is_empty() {
-            return Ok(());
+            return Ok(false);
         }
 
         let count: u64 = match self.acknowledgements.get(&inbox) {
@@ -457,21 +472,13 @@ impl<'a> Planner<'a> {
         };
         self.acknowledgements.insert(inbox, count + 1);
         if count >= ACKNOWLEDGEMENTS_PER_HOUR_MAX {
-            return Ok(());
+            return Ok(false);
         }
 
-        let message = ConversationMessage {
-            id: "acknowledgement".to_owned(),
-            kind: Kind::AutoReply.into(),
-            text: template.text.clone(),
-            email: template.email.clone(),
-            ..ConversationMessage::default()
-        };
-        self.push(id, new, message, Vec::new());
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.values.is_acknowledged = true;
         }
-        Ok(())
+        Ok(true)
     }
 }
 
