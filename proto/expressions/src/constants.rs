@@ -5,6 +5,7 @@ use cel::common::ast::{CallExpr, Expr, LiteralValue, operators};
 use crate::Error;
 
 const CHANNELS: [&str; 4] = ["voice", "chat", "sms", "email"];
+const SEARCHES: [&str; 5] = ["contains", "startsWith", "endsWith", "indexOf", "lastIndexOf"];
 
 pub(crate) fn check_comparison(call: &CallExpr) -> Result<(), Error> {
     use operators::{EQUALS, GREATER, GREATER_EQUALS, IN, LESS, LESS_EQUALS, NOT_EQUALS};
@@ -16,7 +17,7 @@ pub(crate) fn check_comparison(call: &CallExpr) -> Result<(), Error> {
             check_constant(&right.expr, &left.expr)
         }
         // Only the rules about case hold for the parts of a text too.
-        [part] => match call.target.as_deref().map(|it| &it.expr) {
+        [part] if SEARCHES.contains(&call.func_name.as_str()) => match call.target.as_deref().map(|it| &it.expr) {
             Some(field @ Expr::Select(select)) if matches!(&*select.field, "from" | "to") => {
                 check_constant(field, &part.expr)
             }

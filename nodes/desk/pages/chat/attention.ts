@@ -19,5 +19,5 @@ export function chime(): void {
   tone.connect(volume).connect(context.destination);
   tone.start();
   tone.stop(context.currentTime + 0.15);
-  setTimeout(() => { void context.close(); }, 1_000);
+  setTimeout(() => void context.close(), 1_000);
 }

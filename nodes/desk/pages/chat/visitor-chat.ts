@@ -46,7 +46,7 @@ export class VisitorChat {
   private isStopped = false;
   private typedAt = 0;
 
-  constructor(private readonly url: string, private readonly language: string, private identity: string, private readonly listener: ChatListener) {
+  constructor(private readonly url: string, private readonly language: string | undefined, private identity: string, private readonly listener: ChatListener) {
     const [prefix, user] = [`cordboard-chat:${url}`, subjectOf(identity)];
     this.sharedStorage = new StoredState('localStorage', prefix, user);
     this.tabStorage = new StoredState('sessionStorage', prefix, user);
@@ -67,7 +67,7 @@ export class VisitorChat {
   }
 
   get unread(): number {
-    return this.messages.filter((message) => message.kind === 'agent' && message.number > this.shared.read).length;
+    return this.news(this.messages).length;
   }
 
   /** Deletes what earlier users have left in this browser. Their other tabs then close their chats. */
@@ -180,6 +180,11 @@ export class VisitorChat {
     if (JSON.stringify(shared) !== before) this.sharedStorage.write(shared);
     this.tabStorage.write(tab);
     this.listener.changed(news);
+  }
+
+  /** Returns the unread messages among these. */
+  private news(messages: ChatMessage[]): ChatMessage[] {
+    return messages.filter((message) => message.kind === 'agent' && message.number > this.shared.read);
   }
 
   private clear(): void {
@@ -296,7 +301,8 @@ export class VisitorChat {
     const last = this.messages.at(-1);
     const isOld = Date.now() - Number(last?.sent_ms) > TRANSCRIPT_LIFETIME_MS;
     if (isHistory && this.hasHistory && isOld && this.status?.state === 'ended' && !this.unread) this.dismiss();
-    else this.publish(isHistory ? [] : added.filter((message) => message.kind === 'agent'));
+    // A flow's greeting can be part of the first response, so what is unread counts as news there too.
+    else this.publish(this.news(added));
   }
 
   /** Sends one message at a time, which keeps their order. */

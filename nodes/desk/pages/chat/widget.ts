@@ -57,7 +57,7 @@ function install({ src, dataset }: HTMLScriptElement): void {
     chat?.stop();
     view?.root.remove();
     view = undefined;
-    chat = new VisitorChat(url, tags.find(Boolean) ?? language, jwt, { changed: (news) => view?.render(news), loggedOut: () => { switchTo(''); } });
+    chat = new VisitorChat(url, tags.find(Boolean), jwt, { changed: (news) => view?.render(news), loggedOut: () => { switchTo(''); } });
     show();
   }
 
