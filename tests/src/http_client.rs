@@ -44,7 +44,17 @@ pub fn send(
     headers: &str,
     body: &str,
 ) -> anyhow::Result<(String, Vec<u8>)> {
-    let timeout = crate::condition_polling::DEFAULT_TIMEOUT;
+    send_with_timeout(address, line, headers, body, DEFAULT_TIMEOUT)
+}
+
+/// Works like [`send`], for a request that may take longer.
+pub fn send_with_timeout(
+    address: SocketAddr,
+    line: &str,
+    headers: &str,
+    body: &str,
+    timeout: Duration,
+) -> anyhow::Result<(String, Vec<u8>)> {
     let mut stream = TcpStream::connect_timeout(&address, timeout)?;
     stream.set_read_timeout(Some(timeout))?;
     let length = body.len();

@@ -1,5 +1,7 @@
 //! Tests live transcripts, suggestions and summaries through the API, with stand-in models.
 
+mod failures;
+
 use std::{
     process::{Child, Command},
     sync::Arc,
@@ -344,7 +346,17 @@ fn llama_cpp_writes_a_summary_that_cites_its_turns() -> anyhow::Result<()> {
     anna.reply(&id, "r1", "I am sorry. I will send you a new lamp tomorrow.")?;
     anna.act(&id, "close", &json!({}))?;
 
-    let suggested = anna.post("/summaries", &json!({ "conversation_id": id }))?;
+    // Without vector instructions, the model writes about six tokens a second.
+    let headers = format!("{}\r\nContent-Type: application/json", anna.credentials);
+    let source = json!({ "conversation_id": id }).to_string();
+    let (_, body) = http_client::send_with_timeout(
+        anna.desk,
+        "POST /api/v1/summaries",
+        &headers,
+        &source,
+        Duration::from_secs(120),
+    )?;
+    let suggested: Value = serde_json::from_slice(&body)?;
     eprintln!("{suggested}");
     let summary = &suggested["summary"];
     let citations =
