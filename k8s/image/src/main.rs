@@ -3,14 +3,17 @@
 //! given commit and compiler. The image has no shell.
 //!
 //! Usage: `image [BINARIES [OUTPUT [VERSION]]]`. The defaults are `target/release`, `target/image`
-//! and the workspace's version.
+//! and the workspace's version. `image --legal-files OUTPUT VERSION` writes only the licence notices
+//! and the SBOM, for the Debian package.
 
 // This tool reports its result on stdout.
 #![allow(clippy::print_stdout)]
 
 mod image_contents;
+mod notices;
 mod oci;
 mod sbom;
+mod third_party;
 
 use std::{
     env, fs,
@@ -20,13 +23,39 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 
-use crate::{image_contents::ImageContents, oci::ImageMetadata};
+use crate::{
+    image_contents::ImageContents,
+    oci::ImageMetadata,
+    third_party::{Component, Source},
+};
 
 /// The binaries that `make build` produces.
 const PROGRAMS: [&str; 2] = ["cordboard", "cordctl"];
 
+const NOTICES_FILE: &str = "third-party-notices.txt";
+const SBOM_FILE: &str = "bom.cdx.json";
+
 fn main() -> anyhow::Result<()> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize()?;
+    let root = workspace_root()?;
+    match Vec::from_iter(env::args().skip(1)).as_slice() {
+        [flag, out, version] if flag == "--legal-files" => {
+            write_legal_files(&root, Path::new(out), version)
+        }
+        _ => build_image(&root),
+    }
+}
+
+fn workspace_root() -> anyhow::Result<PathBuf> {
+    Ok(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize()?)
+}
+
+fn write_legal_files(root: &Path, out: &Path, version: &str) -> anyhow::Result<()> {
+    let components = third_party::components(root, &PROGRAMS)?;
+    fs::write(out.join(NOTICES_FILE), notices::generate(root, &components)?)?;
+    Ok(fs::write(out.join(SBOM_FILE), sbom::generate(version, &components))?)
+}
+
+fn build_image(root: &Path) -> anyhow::Result<()> {
     let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
     let mut arguments = env::args().skip(1);
     let binaries = arguments.next().map_or_else(|| target.join("release"), PathBuf::from);
@@ -58,12 +87,23 @@ fn main() -> anyhow::Result<()> {
     files
         .copy("usr/share/doc/cordboard/voices.md", &root.join("gateway/speech/voices/NOTICE.md"))?;
 
-    let sbom_json = sbom::generate(&root, &version, &PROGRAMS, &files.packages)?;
-    files.add_text("usr/share/doc/cordboard/bom.cdx.json", &sbom_json);
+    let mut components = third_party::components(root, &PROGRAMS)?;
+    files.add_text(
+        &format!("usr/share/doc/cordboard/{NOTICES_FILE}"),
+        &notices::generate(root, &components)?,
+    );
+    components.extend(files.packages.iter().cloned().map(|(name, version)| Component {
+        source: Source::Debian,
+        name,
+        version,
+        ..Component::default()
+    }));
+    let sbom_json = sbom::generate(&version, &components);
+    files.add_text(&format!("usr/share/doc/cordboard/{SBOM_FILE}"), &sbom_json);
     fs::write(out.join("cordboard.cdx.json"), &sbom_json)?;
 
     let git =
-        |arguments: &[&str]| run_command(Command::new("git").arg("-C").arg(&root).args(arguments));
+        |arguments: &[&str]| run_command(Command::new("git").arg("-C").arg(root).args(arguments));
     let image = ImageMetadata {
         version: version.clone(),
         revision: git(&["rev-parse", "HEAD"])?.trim().to_owned(),

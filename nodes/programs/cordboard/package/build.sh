@@ -50,21 +50,21 @@ install -Dm644 $from/tmpfiles.conf "$root/usr/lib/tmpfiles.d/cordboard.conf"
 install -m755 $from/{postinst,prerm,postrm} "$root/DEBIAN"
 (cd "$root" && find etc -type f -printf '/%p\n' | sort) >"$root/DEBIAN/conffiles"
 
+version=${3:-$("$binaries/cordboard" --version | cut -d' ' -f2)}
+${IMAGE_BUILDER:-cargo run -q --release --locked -p image --} --legal-files "$docs" "$version"
+# Minimal Debian systems keep only the file named copyright, so the notices are part of it.
 {
     printf 'Cordboard is under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0\n'
     printf 'The built-in voice prompts have their own licences: see voices.md in this directory\n\n'
-    printf 'The programs include the following crates from https://crates.io, under these licences:\n\n'
-    cargo tree --locked --edges normal --prefix none --no-dedupe --format '{p}|{l}' "${programs[@]/#/--package=}" |
-        sed -nE '/\(\//d; s/^([^ ]+) v([^ |]+)[^|]*\|(.*)$/\1 \2: \3/p' | sort -u
+    cat "$docs/third-party-notices.txt"
 } >"$docs/copyright"
-
+rm "$docs/third-party-notices.txt"
 install -m644 gateway/speech/voices/NOTICE.md "$docs/voices.md"
 
 # dpkg-shlibdeps requires the control file of a source package.
 mkdir -p "$out/debian"
 printf 'Source: cordboard\n\nPackage: cordboard\nArchitecture: any\n' >"$out/debian/control"
 needs=$(cd "$out" && dpkg-shlibdeps -O root/usr/bin/* 2>/dev/null | sed 's/^shlibs:Depends=//')
-version=${3:-$("$binaries/cordboard" --version | cut -d' ' -f2)}
 architecture=$(dpkg --print-architecture)
 cat >"$root/DEBIAN/control" <<CONTROL
 Package: cordboard
