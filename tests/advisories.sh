@@ -26,7 +26,8 @@ if [ -z "$newest" ]; then
 fi
 echo "Using the advisories in $copy. The newest is from $newest."
 if [[ $newest < $(date -d '30 days ago' +%F) ]]; then
-    echo "warning: the copy is over 30 days old, so it lacks recent advisories; update it" >&2
+    echo "error: the copy is over 30 days old, so it lacks recent advisories; update it" >&2
+    exit 2
 fi
 
 # cargo-deny takes the age of the database from this file.

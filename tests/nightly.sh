@@ -2,6 +2,7 @@
 # Runs the parts of `make nightly`, which nightly_parts.sh defines, and records their results for `make release`.
 #
 #     run [PART...]   Runs the parts, by default all of them. A failed part does not stop the others.
+#     list            Prints the name of each part.
 #     status          Prints each part's last result.
 #     require         Fails unless every part has passed on this commit.
 #     skip            Warns about the parts that have not.
@@ -126,8 +127,9 @@ skip_checks() {
 case ${1:-} in
     run) if [ $# -gt 1 ]; then run_parts "${@:2}"; else run_parts "${ALL_PARTS[@]}"; fi ;;
     execute) "part_${2//-/_}" ;;
+    list) printf '%s\n' "${ALL_PARTS[@]}" ;;
     status) print_results "${ALL_PARTS[@]}" ;;
     require) require_checks ;;
     skip) skip_checks ;;
-    *) echo "usage: $0 run [PART...] | status | require | skip" >&2 && exit 2 ;;
+    *) echo "usage: $0 run [PART...] | list | status | require | skip" >&2 && exit 2 ;;
 esac

@@ -87,9 +87,10 @@ part_advisories() {
 part_debug_build() { tests/cargo.sh build --workspace --bins --tests --locked; }
 part_release_build() { "$cargo" build "${RELEASE[@]}" -p load-tests -p reference-centre -p sim; }
 
-# `make test` does not compile the benchmarks, the documentation's examples or the G.729 codec.
+# `make test` does not check the workflows, or compile the benchmarks, the documentation's examples or the G.729 codec.
 part_lints() {
     tests/packages.sh
+    "$(tests/tool.sh actionlint)"
     "$cargo" clippy --workspace --all-targets --locked -- -D warnings
     tests/cargo.sh test --workspace --doc --locked
     "$cargo" nextest run -p media --locked --features media/g729

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# tool.sh NAME: installs a Rust tool in the user's cache folder if it is missing there, and prints its path.
+# tool.sh NAME: installs a tool in the user's cache folder if it is missing there, and prints its path.
 #
-# It takes conda-forge's binary if micromamba is installed. Otherwise it compiles the tool, without optimisation, which
+# It takes conda-forge's binary if micromamba is installed. Otherwise it compiles a Rust tool, without optimisation, which
 # would take longer than all its runs.
 set -euo pipefail
-declare -A VERSIONS=([cargo-deny]=0.19.0 [cargo-nextest]=0.9.143)
+declare -A VERSIONS=([actionlint]=1.7.12 [cargo-deny]=0.19.0 [cargo-nextest]=0.9.143)
 name=$1
 version=${VERSIONS[$name]}
 home=${XDG_CACHE_HOME:-$HOME/.cache}/cordboard/$name-$version
@@ -15,6 +15,7 @@ download() {
 }
 
 if [ ! -x "$home/bin/$name" ] && ! download >&2; then
+    [[ $name = cargo-* ]] || { echo "error: $name needs micromamba, which is missing or cannot download it" >&2 && exit 1; }
     echo "Compiling $name $version, because micromamba is missing or cannot download it." >&2
     CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --locked --debug --root "$home" "$name@$version"
 fi
