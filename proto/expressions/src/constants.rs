@@ -17,13 +17,15 @@ pub(crate) fn check_comparison(call: &CallExpr) -> Result<(), Error> {
             check_constant(&right.expr, &left.expr)
         }
         // Only the rules about case hold for the parts of a text too.
-        [part] if SEARCHES.contains(&call.func_name.as_str()) => match call.target.as_deref().map(|it| &it.expr) {
-            Some(field @ Expr::Select(select)) if matches!(&*select.field, "from" | "to") => {
-                check_constant(field, &part.expr)
+        [part] if SEARCHES.contains(&call.func_name.as_str()) => {
+            match call.target.as_deref().map(|it| &it.expr) {
+                Some(field @ Expr::Select(select)) if matches!(&*select.field, "from" | "to") => {
+                    check_constant(field, &part.expr)
+                }
+                Some(converted @ Expr::Call(_)) => check_constant(converted, &part.expr),
+                _ => Ok(()),
             }
-            Some(converted @ Expr::Call(_)) => check_constant(converted, &part.expr),
-            _ => Ok(()),
-        },
+        }
         _ => Ok(()),
     }
 }

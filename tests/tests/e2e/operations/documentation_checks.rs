@@ -5,10 +5,17 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
+    sync::Arc,
 };
 
 use anyhow::{Context as _, ensure};
-use tests::processes::dev_cluster::{DevCluster, DevClusterOptions};
+use tests::{
+    condition_polling::wait_for,
+    fixtures::call_fixture::CallFixture,
+    phones::sip_test_phone::TestPhoneCall,
+    port_reservation::ReservedPortRange,
+    processes::dev_cluster::{DevCluster, DevClusterOptions},
+};
 
 /// The terms that users search for, grouped by the file in `docs/` that must mention them.
 const TERMS: [(&str, &[&str]); 15] = [
@@ -82,6 +89,26 @@ fn every_link_resolves_and_the_index_lists_every_page() -> anyhow::Result<()> {
 }
 
 #[test]
+fn index_of_design_decisions_lists_each_once() -> anyhow::Result<()> {
+    let folder = root().join("docs/adr");
+    let index = fs::read_to_string(folder.join("README.md"))?;
+    for entry in fs::read_dir(&folder)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let rows =
+            index.lines().filter(|line| line.starts_with(&format!("| [{}]({name})", &name[..4])));
+        ensure!(
+            rows.count() == 1 || name == "README.md",
+            "docs/adr/README.md needs one row for {name}"
+        );
+    }
+    link_targets(&index).try_for_each(|target| {
+        let file = target.split('#').next().unwrap_or_default();
+        ensure!(folder.join(file).exists(), "docs/adr/README.md: broken link to {target}");
+        Ok(())
+    })
+}
+
+#[test]
 fn standard_terms_lead_to_their_pages() -> anyhow::Result<()> {
     for (name, terms) in TERMS {
         let page = fs::read_to_string(root().join("docs").join(name))?;
@@ -115,5 +142,42 @@ fn sipp_command_of_the_readme_succeeds_against_the_demo() -> anyhow::Result<()> 
         .args(["-cp", &ports.next_port()?.to_string()])
         .output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
+}
+
+#[test]
+fn call_survives_the_exercise_of_the_readme() -> anyhow::Result<()> {
+    let readme = fs::read_to_string(root().join("README.md"))?;
+    let exercise = readme.split("```sh\n").nth(1).context("the README has no exercise")?;
+    let commands = exercise.lines().map(|line| line.split('#').next().unwrap_or_default().trim());
+    let [calls, shards, kill] = Vec::from_iter(commands.take(3))[..] else {
+        anyhow::bail!("the exercise has fewer than three commands");
+    };
+
+    let options = DevClusterOptions { gateways: 2, ..DevClusterOptions::with_config("") };
+    let it = CallFixture::start_with_options(Arc::new(ReservedPortRange::reserve()?), options)?;
+    let (call, agent_call) = it.connect_to_anna()?;
+    let banner = fs::read_to_string(it.cluster.dir().join("dev.out"))?;
+    let pid_in_last_row = |command: &str, column: &str| {
+        let arguments = command.strip_prefix("cordctl --dev dev ")?.split_whitespace();
+        let table =
+            String::from_utf8(it.cluster.cordctl(&Vec::from_iter(arguments)).ok()?.stdout).ok()?;
+        let position = table.lines().next()?.split_whitespace().position(|it| it == column)?;
+        let id = table.lines().last()?.split_whitespace().nth(position)?;
+        Some(banner.split_once(&format!(" ({id})"))?.0.rsplit(' ').next()?.to_owned())
+    };
+    let find_both = || pid_in_last_row(calls, "GATEWAY").zip(pid_in_last_row(shards, "LEADER"));
+
+    let (gateway, leader) = wait_for("both commands name a process", find_both)?;
+    let kill = kill.replace("GATEWAY_PID", &gateway).replace("LEADER_PID", &leader);
+    ensure!(Command::new("bash").args(["-c", &kill]).status()?.success());
+
+    let has_failed_over = |call: &TestPhoneCall| call.target == it.cluster.sip(2);
+    it.customer.phone.wait(&call, "the caller fails over", has_failed_over)?;
+    it.anna.phone.wait(&agent_call, "the agent fails over", has_failed_over)?;
+    it.check_two_way_audio(&call, &it.anna, &agent_call)?;
+    wait_for("both commands name other processes", || {
+        find_both().filter(|now| now.0 != gateway && now.1 != leader)
+    })?;
     Ok(())
 }

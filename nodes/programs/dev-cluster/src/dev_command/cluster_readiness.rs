@@ -195,13 +195,10 @@ pub(crate) fn getting_started(
     if args.database.is_none() && !args.no_database {
         line("query the history", format!("sqlite3 {dir}/history.db 'SELECT * FROM contacts'"));
     }
-    if let Some(node) = children.iter().find(|child| child.role == "node") {
-        let id = &node.id;
-        line(
-            "test failover",
-            format!("kill -9 {} ({id}), then: {cordboard} dev restart {id} --dir {dir}", node.pid),
-        );
-    }
+    let servers = children.iter().filter(|child| child.role == "node" || child.sip.is_some());
+    let pids = Vec::from_iter(servers.map(|child| format!("{} ({})", child.pid, child.id)));
+    line("test failover", format!("kill -9 any of {}", pids.join(", ")));
+    line("restart a process", format!("{cordboard} dev restart n1 --dir {dir}"));
     line("stop", format!("Ctrl-C; the data is kept in {dir}"));
     format!(
         "Cordboard is up: {} nodes, gateways at {} (UDP and TCP).\n{}",
