@@ -61,7 +61,8 @@ jobs:
           subject-path: dist/*/*
       - name: Create a draft with the changelog's newest section
         run: |
-          awk '/^## /{ section++; next } section == 1' CHANGELOG.md >notes.md
+          awk '/^## /{ section++; next } section == 1' CHANGELOG.md |
+            sed "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" >notes.md
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file notes.md dist/*/*
         env:
           GH_TOKEN: ${{ github.token }}
