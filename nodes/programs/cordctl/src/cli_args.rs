@@ -3,6 +3,7 @@
 
 #[cfg(test)]
 mod cli_manual_generator;
+mod command_groups;
 mod output_option_checks;
 mod usage_examples;
 
@@ -14,14 +15,14 @@ use crate::{
         agent_command, alert_command, apply_command, audio_prompt_command, audit_command,
         backup_command, call_command, campaign_command, clock_command, config_history_command,
         contact_command, context_command, conversation_command, database_command, delete_command,
-        do_not_call_command, doctor_command, evaluation_command, explain_config_field,
-        forecast_command, forget_command, gateway_command, get_config_command, import_command,
-        ivr_flow_command, legal_hold_command, list_command, man_pages, node_command, queue_command,
-        recording_command, records_command, report_command, schedule_command, secret_command,
-        shard_command, shell_completion, shift_command, simulate_command, sms_command,
-        stats_command, status_command, switch_command, table_command, tenant_command,
-        token_command, top_dashboard, transcript_command, upgrade_command, voicemail_command,
-        webhook_command,
+        describe_command, do_not_call_command, doctor_command, edit_command, evaluation_command,
+        explain_config_field, forecast_command, forget_command, gateway_command,
+        get_config_command, import_command, ivr_flow_command, legal_hold_command, list_command,
+        man_pages, node_command, queue_command, recording_command, records_command, report_command,
+        schedule_command, secret_command, shard_command, shell_completion, shift_command,
+        simulate_command, sms_command, stats_command, status_command, switch_command,
+        table_command, tenant_command, token_command, top_dashboard, transcript_command,
+        upgrade_command, version_command, voicemail_command, webhook_command,
     },
     connection_options::ConnectionOptions,
     object_name_args,
@@ -76,7 +77,9 @@ pub fn manual() -> clap::Command {
 /// error can suggest a similar name.
 pub fn read() -> (Args, Vec<(NamedObjectKind, String)>) {
     // Adding the examples takes longer than parsing. Only help needs them, which clap returns as an error.
-    let matches = Args::command().try_get_matches().or_else(|_| command().try_get_matches());
+    let matches = Args::command()
+        .try_get_matches()
+        .or_else(|_| command_groups::add_to_help(command()).try_get_matches());
     let matches = matches.unwrap_or_else(|error| with_standard_names(error).exit());
     let names = object_name_args::names(&matches);
     (Args::from_matches(&matches).unwrap_or_else(|error| error.exit()), names)
@@ -177,11 +180,14 @@ pub(crate) enum CliCommand {
     Conversation(conversation_command::ConversationCommand),
     Apply(apply_command::ApplyArgs),
     Diff(apply_command::DiffArgs),
+    Edit(edit_command::EditArgs),
+    Patch(edit_command::PatchArgs),
     History(config_history_command::ConfigHistoryArgs),
     Import(import_command::ImportArgs),
     Delete(delete_command::DeleteArgs),
     Forget(forget_command::ForgetArgs),
     Get(get_config_command::GetArgs),
+    Describe(describe_command::DescribeArgs),
     Explain(explain_config_field::ExplainArgs),
     List(list_command::ListArgs),
     Stats(stats_command::StatsArgs),
@@ -190,6 +196,7 @@ pub(crate) enum CliCommand {
     Audit(audit_command::AuditArgs),
     Simulate(simulate_command::SimulateArgs),
     Top(top_dashboard::TopDashboardArgs),
+    Version(version_command::VersionArgs),
     Completion(shell_completion::CompletionArgs),
     #[command(hide = true)]
     Man(man_pages::ManPagesArgs),
@@ -245,6 +252,9 @@ const EXAMPLES: &[&str] = &[
     delete_command::EXAMPLES,
     forget_command::EXAMPLES,
     get_config_command::EXAMPLES,
+    describe_command::EXAMPLES,
+    edit_command::EXAMPLES,
+    version_command::EXAMPLES,
     explain_config_field::EXAMPLES,
     list_command::EXAMPLES,
     stats_command::EXAMPLES,

@@ -101,6 +101,15 @@ pub enum CliError {
         /// The results in the requested output format, to be printed on stdout.
         data: String,
     },
+    /// `cordctl diff --exit-code` has found differences.
+    #[error("cordctl: diff: the files differ from the cluster's configuration")]
+    Differs {
+        /// The differences in the requested output format, to be printed on stdout.
+        data: String,
+    },
+    /// `cordctl diff --exit-code` has failed, which must not look like a difference.
+    #[error(transparent)]
+    NotCompared(Box<Self>),
     /// No node responded, or the cluster is temporarily unavailable.
     #[error("cordctl: {what}: {}\n{}\n{}", heading(*.answered), .tried.join("\n"), advice(*.answered))]
     Unreachable {
@@ -142,13 +151,27 @@ impl CliError {
             | Self::Incomplete { .. }
             | Self::ChecksFailed { .. }
             | Self::BelowTarget { .. }
+            | Self::Differs { .. }
             | Self::Invalid { .. }
             | Self::StillReferenced(_)
             | Self::InvalidSimulation { .. }
             | Self::Local(_) => 1,
             Self::Usage(_) => 2,
+            Self::NotCompared(cause) => cause.exit_code().max(2),
             Self::Unreachable { .. } | Self::NotReady { .. } | Self::NoDevCluster(_) => 3,
             Self::NotFound { .. } => 4,
+        }
+    }
+
+    /// Returns what still goes to stdout, so that scripts using `-o json` can read the errors or results.
+    pub(crate) fn output(&self) -> &str {
+        match self {
+            Self::Invalid { data, .. }
+            | Self::ChecksFailed { data, .. }
+            | Self::BelowTarget { data, .. }
+            | Self::Differs { data } => data,
+            Self::NotCompared(cause) => cause.output(),
+            _ => "",
         }
     }
 

@@ -14,14 +14,14 @@ use crate::{
         agent_command, alert_command, apply_command, audio_prompt_command, audit_command,
         backup_command, call_command, campaign_command, clock_command, cluster_readiness,
         config_history_command, contact_command, context_command, conversation_command,
-        database_command, delete_command, do_not_call_command, doctor_command, evaluation_command,
-        explain_config_field, forecast_command, forget_command, gateway_command,
-        get_config_command, import_command, ivr_flow_command, legal_hold_command, list_command,
-        man_pages, node_command, queue_command, recording_command, records_command, report_command,
-        schedule_command, secret_command, shard_command, shell_completion, shift_command,
-        simulate_command, sms_command, stats_command, status_command, switch_command,
-        table_command, tenant_command, token_command, top_dashboard, transcript_command,
-        upgrade_command, voicemail_command, webhook_command,
+        database_command, delete_command, describe_command, do_not_call_command, doctor_command,
+        edit_command, evaluation_command, explain_config_field, forecast_command, forget_command,
+        gateway_command, get_config_command, import_command, ivr_flow_command, legal_hold_command,
+        list_command, man_pages, node_command, queue_command, recording_command, records_command,
+        report_command, schedule_command, secret_command, shard_command, shell_completion,
+        shift_command, simulate_command, sms_command, stats_command, status_command,
+        switch_command, table_command, tenant_command, token_command, top_dashboard,
+        transcript_command, upgrade_command, version_command, voicemail_command, webhook_command,
     },
     connection_contexts::apply_context,
     object_name_lookup::add_suggestion,
@@ -62,10 +62,8 @@ pub(crate) async fn dispatch(
     let wait_timeout = if waits { connection.timeout.take() } else { None };
     let timeout = default_timeout(&command);
 
-    // Without `--tenant`, `cordctl delete` applies only to the default tenant, so that it never
-    // deletes from all tenants at once.
-    let default_tenant = matches!(command, CliCommand::Delete(_))
-        .then(|| TenantName::DEFAULT.display_name().to_owned());
+    let default_tenant =
+        names_documents(&command).then(|| TenantName::DEFAULT.display_name().to_owned());
     let connect = move || {
         let mut connection = apply_context(&connection)?;
         connection.tenant =
@@ -96,12 +94,24 @@ pub(crate) async fn dispatch(
     }
 }
 
+/// Returns true for a command that names documents on its command line. Without `--tenant`, it applies to
+/// the default tenant, so that it never changes all tenants at once.
+fn names_documents(command: &CliCommand) -> bool {
+    match command {
+        CliCommand::Delete(args) => args.files.is_empty(),
+        CliCommand::Describe(_) | CliCommand::Edit(_) | CliCommand::Patch(_) => true,
+        _ => false,
+    }
+}
+
 /// Returns the longer default timeout of a slow command, such as `apply` or `backup`, or `None` if
 /// the command uses the standard timeout.
 fn default_timeout(command: &CliCommand) -> Option<Duration> {
     match command {
         CliCommand::Apply(_)
         | CliCommand::Diff(_)
+        | CliCommand::Edit(_)
+        | CliCommand::Patch(_)
         | CliCommand::Import(_)
         | CliCommand::Table(_)
         | CliCommand::Delete(_)
@@ -130,6 +140,7 @@ async fn run(
     match command {
         // The cluster and its members.
         CliCommand::Status(_) => status_command::show(&mut cluster()?, output).await,
+        CliCommand::Version(args) => version_command::run(&args, cluster, output).await,
         CliCommand::Doctor(args) => doctor_command::run(&args, &mut cluster()?, output).await,
         CliCommand::Node(args) => node_command::run(args, &mut cluster()?, output).await,
         CliCommand::Shard(args) => shard_command::run(args, &mut cluster()?, output).await,
@@ -198,6 +209,9 @@ async fn run(
         // an unreadable file is reported even without a cluster.
         CliCommand::Apply(args) => apply_command::run(args, cluster, output).await,
         CliCommand::Diff(args) => apply_command::diff(args, cluster, output).await,
+        CliCommand::Edit(args) => edit_command::edit(args, &mut cluster()?, output).await,
+        CliCommand::Patch(args) => edit_command::patch(args, &mut cluster()?, output).await,
+        CliCommand::Describe(args) => describe_command::run(args, &mut cluster()?, output).await,
         CliCommand::Import(args) => import_command::run(args, cluster, output).await,
         CliCommand::Simulate(args) => simulate_command::run(args, cluster, output).await,
         CliCommand::History(args) => {

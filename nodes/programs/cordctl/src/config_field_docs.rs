@@ -72,7 +72,7 @@ pub(crate) fn child_fields(
 }
 
 /// Returns the names of the fields nested directly under `path`.
-fn child_names(kind: config::DocumentKind, path: &[&str]) -> Vec<String> {
+pub(crate) fn child_names(kind: config::DocumentKind, path: &[&str]) -> Vec<String> {
     probe_children(kind, path).map(|(_, names)| names).unwrap_or_default()
 }
 

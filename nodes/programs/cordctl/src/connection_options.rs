@@ -33,7 +33,7 @@ pub struct ConnectionOptions {
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "dev")]
     pub cluster_key: Option<PathBuf>,
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
-    /// that `delete`, `contact`, `recording`, `legal-hold`, `transcript`, `campaign`, `do-not-call`, `sms`,
+    /// that `delete`, `describe`, `edit`, `patch`, `contact`, `recording`, `legal-hold`, `transcript`, `campaign`, `do-not-call`, `sms`,
     /// `conversation`, `forecast`, `shift`, `list`, `prompt`, `switch`, `table`, `flow export`,
     /// `agent activity` and `token create` act only on the default tenant, `main`, and `forget` needs the
     /// flag if there are several tenants. The flag does not narrow `apply`, whose documents name their tenants, or the list
@@ -42,7 +42,7 @@ pub struct ConnectionOptions {
     pub tenant: Option<String>,
     /// Total time in seconds to wait for a response, across all the nodes that cordctl tries. The
     /// default timeout is 5 seconds for most commands, 30 seconds for `apply`, `diff`, `import`,
-    /// `delete`, `history` and commands that change nodes, shards or the cluster version, 600
+    /// `edit`, `patch`, `delete`, `history` and commands that change nodes, shards or the cluster version, 600
     /// seconds for `backup save`, and unlimited for `backup restore`. `forecast` and `shift` wait
     /// over two minutes for each node.
     #[arg(long, global = true, value_name = "SECONDS", value_parser = seconds)]

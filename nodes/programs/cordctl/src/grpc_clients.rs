@@ -43,6 +43,7 @@ impl_grpc_client! {
     v1::conversations_client::ConversationsClient<Channel> => 64 * MIB,
     v1::desk_client::DeskClient<Channel> => 4 * MIB,
     v1::doctor_client::DoctorClient<Channel> => 4 * MIB,
+    v1::document_changes_client::DocumentChangesClient<Channel> => 64 * MIB,
     v1::erasure_client::ErasureClient<Channel> => 4 * MIB,
     v1::flow_drafts_client::FlowDraftsClient<Channel> => usize::MAX,
     v1::flows_client::FlowsClient<Channel> => 4 * MIB,

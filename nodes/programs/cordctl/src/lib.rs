@@ -6,7 +6,7 @@
 //! - `cluster_connection` finds a node that responds, and `connection_contexts` manages saved
 //!   connection settings.
 //! - `output_rendering` does all rendering, and `list_rendering` renders rows that define
-//!   `table_columns`.
+//!   `table_columns`. `selectors` filters them.
 //! - `json_output` converts API messages to JSON, from the lists of fields in the commands' modules.
 //! - `call_statistics` and `record_views` format statistics, CDRs and events.
 //! - `cli_error` defines all exit codes.
@@ -31,6 +31,7 @@ pub mod object_name_lookup;
 pub mod object_names;
 pub mod output_rendering;
 mod record_views;
+pub mod selectors;
 pub mod table_columns;
 pub mod terminal_text;
 pub mod time_formats;
@@ -57,14 +58,7 @@ pub fn run() -> ExitCode {
         .and_then(|runtime| runtime.block_on(Box::pin(command_dispatch::dispatch(args, &names))));
     let result = result.and_then(|text| write_stdout(&text));
     let Err(failure) = result else { return ExitCode::SUCCESS };
-    if let CliError::Invalid { data, .. }
-    | CliError::ChecksFailed { data, .. }
-    | CliError::BelowTarget { data, .. } = &failure
-    {
-        // When the server rejects a configuration or a check fails, the structured reply still goes
-        // to stdout, so that scripts using `-o json` can read the errors.
-        let _ = write_stdout(data);
-    }
+    let _ = write_stdout(failure.output());
     eprintln!("{failure}");
     ExitCode::from(failure.exit_code())
 }

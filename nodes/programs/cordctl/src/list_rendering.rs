@@ -9,6 +9,7 @@ use crate::{
     json_output::ToJson,
     object_names::{NamedObjectKind, UnknownNameError},
     output_rendering::{OutputFormat, OutputRenderer, TenantScope, TextOutputBuffer, text_cell},
+    selectors,
     table_columns::{RowSortKey, TableColumn},
     terminal_text::sanitize,
     time_zone,
@@ -40,9 +41,9 @@ pub trait TableRow: ToJson + Sized + 'static {
 }
 
 impl OutputRenderer {
-    /// Sorts and renders a list in the selected output format.
+    /// Filters, sorts and renders a list in the selected output format.
     pub fn list<T: TableRow>(self, scope: TenantScope, rows: Vec<T>) -> Result<String, CliError> {
-        let rows = self.sorted(rows)?;
+        let rows = self.sorted(self.selected(rows)?)?;
         self.show_rows(&rows as &dyn ToJson, &rows, |page| page.row_table(scope, &rows))
     }
 
@@ -59,11 +60,39 @@ impl OutputRenderer {
                 value,
                 rows.iter().map(|row| sanitize(&row.name()) + "\n").collect(),
             ),
-            OutputFormat::Csv => self.with_fingerprint(value, to_csv(rows)),
+            OutputFormat::Csv => {
+                self.with_fingerprint(value, to_csv(rows, !self.options.no_headers))
+            }
             OutputFormat::Table | OutputFormat::Wide | OutputFormat::Json | OutputFormat::Yaml => {
                 self.show(value, draw)
             }
         }
+    }
+
+    /// Returns the rows that match `--selector`.
+    pub(crate) fn selected<T: TableRow>(self, mut rows: Vec<T>) -> Result<Vec<T>, CliError> {
+        let Some(selector) = self.options.selector.as_ref().filter(|_| !rows.is_empty()) else {
+            return Ok(rows);
+        };
+        let json = |row: &T| serde_json::to_value(row.to_json()).unwrap_or_default();
+        let mut objects = Vec::from_iter(rows.iter().map(json));
+        for field in selector.fields() {
+            if objects.iter().any(|it| it.get(field).is_some()) {
+                continue;
+            }
+            let known =
+                || objects[0].as_object().into_iter().flat_map(|it| it.keys().cloned()).collect();
+            let column =
+                column_named::<T>(field).ok_or_else(|| selectors::unknown_field(field, known()))?;
+            objects
+                .iter_mut()
+                .zip(&rows)
+                .for_each(|(it, row)| it[field] = column.csv_cell(row).into());
+        }
+
+        let mut is_selected = objects.iter().map(|it| selector.matches(it));
+        rows.retain(|_| is_selected.next().unwrap_or_default());
+        Ok(rows)
     }
 
     /// Sorts rows according to `--sort-by`, which names a column or a JSON field.
@@ -71,9 +100,7 @@ impl OutputRenderer {
         let Some(field) = &self.options.sort_by else { return Ok(rows) };
         let (field, descending) =
             field.strip_prefix('-').map_or((field.as_str(), false), |field| (field, true));
-        let column = T::COLUMNS
-            .iter()
-            .find(|column| names_column(column.header, field) || names_column(column.title, field));
+        let column = column_named::<T>(field);
         let key = |row: &T| {
             column.map_or_else(|| json_key(row, field), |column| Some(column.sort_key(row)))
         };
@@ -101,6 +128,10 @@ impl PartialOrd for DirectedSortKey {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
+}
+
+fn column_named<T: TableRow>(field: &str) -> Option<&'static TableColumn<T>> {
+    T::COLUMNS.iter().find(|it| names_column(it.header, field) || names_column(it.title, field))
 }
 
 /// Returns true if the user's `field` matches the column heading `head`. Case is ignored, and
@@ -139,13 +170,16 @@ fn unknown_column<T: TableRow>(field: &str) -> CliError {
 
 /// Renders rows as CSV. For objects that belong to a tenant, the first column is always `TENANT`,
 /// so that scripts see the same columns however many tenants there are.
-fn to_csv<T: TableRow>(rows: &[T]) -> String {
+fn to_csv<T: TableRow>(rows: &[T], has_headers: bool) -> String {
     let columns: Vec<&TableColumn<T>> =
         T::COLUMNS.iter().filter(|column| T::has_column(column.header, rows)).collect();
     let tenant_cell = |cell: &str| T::HAS_TENANT.then(|| cell.to_owned());
     let mut text = csv::line(
         tenant_cell("TENANT").into_iter().chain(columns.iter().map(|column| column.csv_header())),
     );
+    if !has_headers {
+        text.clear();
+    }
     for row in rows {
         let cells = columns.iter().map(|column| column.escaped_csv_cell(row));
         let tenant = tenant_cell(row.tenant()).map(csv::Cell::from);

@@ -51,7 +51,7 @@ fn object_kind(path: &[String], id: &str, values: &ArgValues) -> Option<NamedObj
         (["context", ..], "name") | (_, "context") => NamedObjectKind::Context,
         (_, "skill") => NamedObjectKind::SKILL,
         (["explain"], "what") => NamedObjectKind::Field,
-        (["get" | "delete"], "name" | "names") => {
+        (["get" | "describe" | "edit" | "patch" | "delete"], "name" | "names") => {
             NamedObjectKind::Document(document_kind(&value("kind")?)?)
         }
         (["stats"], "name") => match value("subject")?.trim_end_matches('s') {

@@ -18,6 +18,7 @@ use serde_json::Value;
 
 use crate::{
     cli_error::CliError,
+    selectors::Selector,
     terminal_text::{is_unsafe, sanitize},
     time_zone,
 };
@@ -51,6 +52,19 @@ pub struct DisplayOptions {
     /// the field name, as in `--sort-by=-waiting`.
     #[arg(long, global = true, value_name = "FIELD", allow_hyphen_values = true)]
     pub sort_by: Option<String>,
+    /// List only the items whose columns or JSON fields match, as in `-l state=ready,queues!=sales`. It
+    /// works with `get`, and with `list` of queues, agents, calls, nodes, shards and gateways.
+    #[arg(
+        short = 'l',
+        long,
+        alias = "field-selector",
+        global = true,
+        value_name = "FIELD=VALUE,..."
+    )]
+    pub selector: Option<Selector>,
+    /// Leave out the headings of a list's table or CSV.
+    #[arg(long, global = true)]
+    pub no_headers: bool,
 }
 
 /// The output settings of this cordctl process.
@@ -114,6 +128,7 @@ impl OutputRenderer {
                     text: String::new(),
                     colour: self.colour,
                     is_wide: self.format == OutputFormat::Wide,
+                    has_headers: !self.options.no_headers,
                 };
                 draw(&mut page);
                 page.text
@@ -231,6 +246,7 @@ pub struct TextOutputBuffer {
     colour: bool,
     /// True if tables include all columns (`-o wide`).
     pub(crate) is_wide: bool,
+    has_headers: bool,
 }
 
 impl TextOutputBuffer {
@@ -267,7 +283,7 @@ impl TextOutputBuffer {
                 .zip(first)
                 .for_each(|(head, cell)| head.is_right_aligned = cell.is_right_aligned);
         }
-        self.rows(all);
+        self.rows(all.split_off(usize::from(!self.has_headers)));
     }
 
     fn rows(&mut self, rows: Vec<Vec<TableCell>>) {
@@ -396,7 +412,12 @@ mod tests {
 
     #[test]
     fn columns_are_as_wide_as_their_widest_cell() {
-        let mut page = TextOutputBuffer { text: String::new(), colour: false, is_wide: false };
+        let mut page = TextOutputBuffer {
+            text: String::new(),
+            colour: false,
+            is_wide: false,
+            has_headers: true,
+        };
         page.table(
             ["NAME", "CALLS"],
             [[text_cell("日本"), number_cell(7)], [text_cell(""), number_cell(12345)]],

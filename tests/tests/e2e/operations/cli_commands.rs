@@ -6,6 +6,7 @@ mod channels;
 mod cluster;
 mod configuration;
 mod history;
+mod kubectl_habits;
 mod planning;
 
 use std::{
@@ -104,6 +105,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     configuration::use_contexts(&cli)?;
     cli.wait("doctor", json!({ "ok": true }))?;
     configuration::change_configuration(&cli)?;
+    kubectl_habits::check(&cli)?;
     configuration::manage_prompts_and_secrets(&cli)?;
     configuration::manage_tokens(&cli)?;
     configuration::test_speech_menu(&cli)?;

@@ -1,4 +1,4 @@
-//! Checks which commands support `--watch`, `--sort-by` and each output format.
+//! Checks which commands support `--watch`, `--sort-by`, `--selector`, `--no-headers` and each output format.
 
 use super::{Args, CliCommand};
 use crate::{
@@ -89,6 +89,7 @@ impl Args {
         {
             return unsupported("-o csv or -o name", "use -o table, -o json or -o yaml");
         }
+
         let is_static = matches!(self.command, CliCommand::Context(_) | CliCommand::Explain(_));
         if self.look.watch && (kind == CommandOutputKind::Action || is_static) {
             return unsupported(
@@ -102,6 +103,28 @@ impl Args {
                 "use it with commands such as `queue list` or `stats`",
             );
         }
+        if self.look.no_headers && kind < CommandOutputKind::List {
+            return unsupported("--no-headers", "use it with commands such as `queue list`");
+        }
+        if self.look.selector.is_some() && !self.lists_everything() {
+            return unsupported(
+                "--selector",
+                "use the command's own filters, which `--help` lists",
+            );
+        }
         Ok(())
+    }
+
+    /// Returns true if the command fetches a whole list. A selector on one page would hide matches.
+    fn lists_everything(&self) -> bool {
+        use CliCommand::{Agent, Call, Gateway, Get, Node, Queue, Shard};
+
+        match &self.command {
+            Get(get) => get.name.is_none(),
+            Agent(_) | Call(_) | Gateway(_) | Node(_) | Queue(_) | Shard(_) => {
+                self.subcommand_name == "list"
+            }
+            _ => false,
+        }
     }
 }

@@ -61,6 +61,7 @@ pub(crate) enum AgentCommand {
     /// Show an agent's state, calls, skills and queues.
     ///
     /// JSON output is one object with the fields of `cordctl agent list`.
+    #[command(alias = "get")]
     Show {
         /// Agent name.
         name: String,
@@ -294,7 +295,7 @@ async fn list(
     output.list(cluster.tenant_scope(), agents)
 }
 
-async fn show(
+pub(super) async fn show(
     name: String,
     cluster: &mut ClusterConnection,
     output: OutputRenderer,

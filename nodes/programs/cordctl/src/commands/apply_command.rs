@@ -19,6 +19,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::{ClusterConnection, current_user},
     json_output::{impl_to_json, json_object},
+    object_names::{self, DID_YOU_MEAN},
     output_rendering::{OutputFormat, OutputRenderer, non_empty, state_cell, text_cell},
     terminal_text::sanitize,
 };
@@ -76,6 +77,10 @@ pub(crate) struct DiffArgs {
     /// Compare the files as `apply --unit` would apply them.
     #[arg(long, value_name = "NAME")]
     unit: Option<String>,
+    /// Exit with 1 if the files differ from the cluster's configuration, and with 2 or more if they
+    /// cannot be compared.
+    #[arg(long)]
+    exit_code: bool,
 }
 
 pub(crate) const EXAMPLES: &str = "\
@@ -83,6 +88,7 @@ cordctl apply -f centre.yaml
 cordctl apply -f centre/ --dry-run
 cordctl apply --prune -f centre/
 cordctl diff -f centre.yaml
+cordctl diff -f centre/ --exit-code                     # detect drift in a pipeline
 ";
 
 /// Time added to the request timeout for each byte of configuration sent. This allows one second
@@ -102,8 +108,8 @@ pub(crate) async fn run(
 ) -> Result<String, CliError> {
     let (mut files, mut cluster) = (config_files::read_all("apply", &args.sources)?, cluster()?);
     audio_files::upload_referenced("apply", &mut files, &mut cluster).await?;
-    let applied =
-        apply_with_prune::run(files, args.dry_run, args.with, &mut cluster, output).await?;
+    let reply = apply_with_prune::run(files, args.dry_run, args.with, &mut cluster).await?;
+    let applied = show(&reply, args.dry_run, output)?;
     if args.wait {
         audio_prompt_command::wait_for_all(&mut cluster).await?;
     }
@@ -115,10 +121,22 @@ pub(crate) async fn diff(
     cluster: impl Fn() -> Result<ClusterConnection, CliError>,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let (mut files, mut cluster) = (config_files::read_all("diff", &args.sources)?, cluster()?);
-    audio_files::upload_referenced("diff", &mut files, &mut cluster).await?;
-    apply_with_prune::run(files, true, ApplyOptions::for_unit(args.unit), &mut cluster, output)
-        .await
+    let compare = async {
+        let mut files = config_files::read_all("diff", &args.sources)?;
+        let mut cluster = cluster()?;
+        audio_files::upload_referenced("diff", &mut files, &mut cluster).await?;
+        let reply =
+            apply_with_prune::run(files, true, ApplyOptions::for_unit(args.unit), &mut cluster)
+                .await?;
+        let differs = reply.changes.iter().any(|change| change.action != "unchanged");
+        Ok((show(&reply, true, output)?, differs))
+    };
+    match compare.await {
+        Ok((data, true)) if args.exit_code => Err(CliError::Differs { data }),
+        Ok((data, _)) => Ok(data),
+        Err(error) if args.exit_code => Err(CliError::NotCompared(Box::new(error))),
+        Err(error) => Err(error),
+    }
 }
 
 pub(super) async fn send(
@@ -165,8 +183,7 @@ pub(super) fn show(
     dry_run: bool,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let lines: Vec<String> =
-        response.errors.iter().map(|error| sanitize(&config::format_error(error))).collect();
+    let lines: Vec<String> = response.errors.iter().map(describe_error).collect();
     for warning in &response.warnings {
         eprintln!("warning: {}", sanitize(&config::format_error(warning)));
     }
@@ -199,6 +216,22 @@ pub(super) fn show(
             }
         }
     })
+}
+
+/// Formats an error for the terminal. A misspelt field gets a suggestion instead of the list of all fields.
+pub(super) fn describe_error(error: &DocumentError) -> String {
+    let fields = Vec::from_iter(error.allowed.split(", ").map(str::to_owned));
+    let written = error.field.rsplit('.').next().filter(|_| error.message == "unknown field");
+    let Some(meant) = written.and_then(|it| object_names::closest(it, &fields)) else {
+        return sanitize(&config::format_error(error));
+    };
+
+    let message = format!("{}; {DID_YOU_MEAN} {}?", error.message, config::standard_key(meant));
+    sanitize(&config::format_error(&DocumentError {
+        message,
+        allowed: String::new(),
+        ..error.clone()
+    }))
 }
 
 /// Returns the name of a changed configuration resource, prefixed with its tenant unless that is

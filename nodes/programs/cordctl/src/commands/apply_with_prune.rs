@@ -11,7 +11,6 @@ use super::{apply_command, confirmation_prompt};
 use crate::{
     cli_error::{CliError, pluralize},
     cluster_connection::{ClusterConnection, current_user},
-    output_rendering::OutputRenderer,
     terminal_text::sanitize,
 };
 
@@ -52,8 +51,7 @@ pub(super) async fn run(
     dry_run: bool,
     options: ApplyOptions,
     cluster: &mut ClusterConnection,
-    output: OutputRenderer,
-) -> Result<String, CliError> {
+) -> Result<ApplyReply, CliError> {
     let ApplyOptions { prune, remove, yes, note, unit } = options;
     if let Some(name) = unit.clone() {
         // This also fails on an older node, which would ignore the unit.
@@ -87,7 +85,7 @@ pub(super) async fn run(
         let preview =
             apply_command::send(ApplyRequest { dry_run: true, ..request.clone() }, cluster).await?;
         if !preview.errors.is_empty() {
-            return apply_command::show(&preview, true, output);
+            return Ok(preview);
         }
         request.remove = if yes {
             let removed = preview.changes.iter().filter(|change| change.action == "removed");
@@ -96,7 +94,7 @@ pub(super) async fn run(
             confirm_removals("apply", &preview)?
         };
     }
-    apply_command::show(&apply_command::send(request, cluster).await?, dry_run, output)
+    apply_command::send(request, cluster).await
 }
 
 /// Lists the configuration resources that a change would delete, asks for confirmation if there are

@@ -1,8 +1,14 @@
 //! Implements `cordctl delete`. On a terminal, it shows the effect on calls and agents and asks for
 //! confirmation.
 
+mod from_files;
+
+use std::path::PathBuf;
+
 use clap::Args;
-use proto::v1::{DeleteRequest, GetAgentRequest, GetQueueRequest, admin_client::AdminClient};
+use proto::v1::{
+    DeleteRequest, DocumentError, GetAgentRequest, GetQueueRequest, admin_client::AdminClient,
+};
 
 use super::{apply_command, confirmation_prompt, get_config_command::DocumentKindArg};
 use crate::{
@@ -20,16 +26,25 @@ use crate::{
 /// queue stops accepting new calls and is deleted once it is empty. The output of `cordctl
 /// delete` marks a queue that still has waiting calls as `changed`.
 ///
+/// With --file, cordctl deletes the documents that the files have, in their own tenants. It checks that
+/// all of them can be deleted, and then deletes them in several changes, each before those that it needs.
+///
 /// When run in a terminal, `cordctl delete` shows how the deletion affects calls and agents,
 /// and asks for confirmation. JSON output is the same as for `cordctl apply`.
 #[derive(Debug, Args)]
 pub(crate) struct DeleteArgs {
     /// Kind of configuration document to delete, such as `queue` or `agent`.
-    #[arg(value_enum, ignore_case = true)]
-    kind: DocumentKindArg,
+    #[arg(value_enum, ignore_case = true, required_unless_present = "files")]
+    kind: Option<DocumentKindArg>,
     /// Names of the configuration documents to delete.
-    #[arg(required = true, value_name = "NAME")]
+    #[arg(required_unless_present = "files", value_name = "NAME")]
     names: Vec<String>,
+    /// Configuration file, directory of `*.yaml` and `*.yml` files, or - for stdin.
+    #[arg(short = 'f', long = "file", num_args = 1.., value_name = "FILE", conflicts_with_all = ["kind", "move_to"])]
+    pub(crate) files: Vec<PathBuf>,
+    /// With --file, skip the documents that do not exist.
+    #[arg(long, conflicts_with = "kind")]
+    ignore_not_found: bool,
     /// Do not ask for confirmation. cordctl asks for confirmation only when stdin is a terminal.
     #[arg(short, long)]
     yes: bool,
@@ -48,6 +63,7 @@ pub(crate) struct DeleteArgs {
 pub(crate) const EXAMPLES: &str = "\
 cordctl delete queue old --move-to support
 cordctl delete number 5001 5002 --yes
+cordctl delete -f campaign.yaml
 ";
 
 pub(crate) async fn run(
@@ -55,7 +71,8 @@ pub(crate) async fn run(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let DeleteArgs { kind, names, yes, dry_run, move_to, note } = args;
+    let Some(kind) = args.kind else { return from_files::run(args, cluster, output).await };
+    let DeleteArgs { names, yes, dry_run, move_to, note, .. } = args;
     let kind = kind.name();
     let move_to = move_to.unwrap_or_default();
     if !move_to.is_empty() && (kind != "Queue" || names.contains(&move_to)) {
@@ -90,9 +107,7 @@ pub(crate) async fn run(
         false => cluster.send_once("delete", request, AdminClient::delete).await?,
     };
     if !response.errors.is_empty() {
-        let lines =
-            response.errors.iter().map(|error| sanitize(&config::format_error(error))).collect();
-        return Err(CliError::StillReferenced(lines));
+        return Err(still_referenced(&response.errors));
     }
     if response.changes.iter().any(|change| {
         change.kind == kind && names.contains(&change.name) && change.action == "changed"
@@ -102,6 +117,10 @@ pub(crate) async fn run(
         );
     }
     apply_command::show(&response, dry_run, output)
+}
+
+fn still_referenced(errors: &[DocumentError]) -> CliError {
+    CliError::StillReferenced(errors.iter().map(apply_command::describe_error).collect())
 }
 
 /// Describes how deleting a configuration resource, such as a queue or an agent, affects calls and

@@ -13,9 +13,11 @@ use serde_json::Value;
 use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
+    config_field_docs,
     json_output::impl_to_json,
     list_rendering::TableRow,
     output_rendering::{OutputFormat, OutputRenderer},
+    selectors::{self, Selector},
     table_columns::TableColumn,
     terminal_text::sanitize_lines,
 };
@@ -31,7 +33,7 @@ pub(crate) struct GetArgs {
     /// Kind of configuration document to print. If you omit the kind, cordctl prints the whole
     /// configuration.
     #[arg(value_enum, ignore_case = true)]
-    kind: Option<DocumentKindArg>,
+    pub(super) kind: Option<DocumentKindArg>,
     /// Name of the configuration document to print. If you omit the name, cordctl prints every
     /// document of the given kind.
     pub(crate) name: Option<String>,
@@ -40,6 +42,7 @@ pub(crate) struct GetArgs {
 pub(crate) const EXAMPLES: &str = "\
 cordctl get queues
 cordctl get queue support -o yaml > support.yaml
+cordctl get agents -l team=north -o name
 cordctl get -o yaml > centre.yaml                       # export the whole configuration
 ";
 
@@ -77,14 +80,16 @@ pub(crate) async fn run(
     let kind = kind.map(|kind| kind.name().to_owned()).unwrap_or_default();
     let name = name.unwrap_or_default();
     let what = format!("get {kind} {name}").trim_end().to_owned();
-    let response =
+    let mut response =
         cluster.send(&what, GetDocumentsRequest { kind, name }, AdminClient::get_documents).await?;
     if is_single && response.documents.is_empty() {
-        return Err(CliError::NotFound {
-            what,
-            why: "there is no such document in the configuration; run `cordctl get` to list all documents".to_owned(),
-        });
+        return Err(not_found(what));
     }
+    if let Some(selector) = &output.options.selector {
+        select(&mut response.documents, selector)?;
+        response.yaml = config::to_yaml(&response.documents);
+    }
+
     if output.format == OutputFormat::Yaml {
         return output.with_fingerprint(&response.yaml, sanitize_lines(&response.yaml));
     }
@@ -113,6 +118,52 @@ pub(crate) async fn run(
     let scope = cluster.tenant_scope();
     let text = output.show_rows(&value, &rows, |page| page.row_table(scope, &rows))?;
     output.with_fingerprint(&response.yaml, text)
+}
+
+/// Keeps the documents whose fields match, as `-o json` prints them.
+fn select(documents: &mut Vec<Document>, selector: &Selector) -> Result<(), CliError> {
+    let mut kinds =
+        Vec::from_iter(documents.iter().filter_map(config::DocumentKind::of).map(|(kind, _)| kind));
+    kinds.dedup();
+    let fields = kinds
+        .into_iter()
+        .filter(|kind| kind.is_user_kind())
+        .flat_map(|kind| config_field_docs::child_names(kind, &[]));
+    let known = Vec::from_iter(
+        fields.map(|it| config::standard_key(&it).to_owned()).chain(["kind".to_owned()]),
+    );
+    let unknown = selector.fields().find(|field| !known.iter().any(|it| it == field));
+    if let Some(field) = unknown.filter(|_| !documents.is_empty()) {
+        return Err(selectors::unknown_field(field, known));
+    }
+
+    let json = |document: &Document| serde_json::from_str(&config::to_json(document)?).ok();
+    documents.retain(|document| json(document).is_some_and(|it| selector.matches(&it)));
+    Ok(())
+}
+
+/// Returns one document of the connection's tenant as YAML.
+pub(super) async fn fetch_yaml(
+    command: &str,
+    kind: DocumentKindArg,
+    name: &str,
+    cluster: &mut ClusterConnection,
+) -> Result<String, CliError> {
+    let what = format!("{command} {} {name}", kind.name());
+    let request = GetDocumentsRequest { kind: kind.name().to_owned(), name: name.to_owned() };
+    let response = cluster.send(&what, request, AdminClient::get_documents).await?;
+    // An empty name selects all documents.
+    if response.documents.is_empty() || name.is_empty() {
+        Err(not_found(what))
+    } else {
+        Ok(response.yaml)
+    }
+}
+
+fn not_found(what: String) -> CliError {
+    let why =
+        "there is no such document in the configuration; run `cordctl get` to list all documents";
+    CliError::NotFound { what, why: why.to_owned() }
 }
 
 /// A one-line summary of a configuration resource for terminal tables. JSON and YAML output contain

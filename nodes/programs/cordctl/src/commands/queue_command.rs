@@ -104,6 +104,7 @@ pub(crate) enum QueueCommand {
     ///   those answered within that time.
     ///
     /// - `abandoned_overdue`: The callers who hung up after the announced wait had passed.
+    #[command(alias = "get")]
     Show {
         /// Queue name.
         name: String,
@@ -263,7 +264,7 @@ fn matches_filter(queue: &QueueInfo, filter: &QueueFilter) -> bool {
         && is_wanted(closed, !queue.open)
 }
 
-async fn show(
+pub(super) async fn show(
     name: String,
     limit: u32,
     cluster: &mut ClusterConnection,

@@ -44,6 +44,7 @@ pub(crate) enum ScheduleCommand {
     List,
     /// Show whether a business-hours schedule is open at a given time, and where calls are routed
     /// at that time.
+    #[command(alias = "get")]
     Show {
         /// Schedule name.
         name: String,
@@ -107,7 +108,7 @@ async fn list(cluster: &mut ClusterConnection, output: OutputRenderer) -> Result
     output.list(cluster.tenant_scope(), found.schedules)
 }
 
-async fn show(
+pub(super) async fn show(
     name: String,
     at: Option<TimeArg>,
     cluster: &mut ClusterConnection,

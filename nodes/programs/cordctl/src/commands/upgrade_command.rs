@@ -67,12 +67,12 @@ cordctl upgrade finish
 ";
 
 #[derive(Serialize)]
-struct UpgradeStatusView {
-    rules: u32,
+pub(super) struct UpgradeStatusView {
+    pub(super) rules: u32,
     rules_possible: u32,
     /// True if every node is up and supports a higher cluster version than the current one.
     can_finish: bool,
-    nodes: Vec<NodeReleaseView>,
+    pub(super) nodes: Vec<NodeReleaseView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     migration: Option<MigrationView>,
 }
@@ -87,10 +87,10 @@ struct MigrationView {
 }
 
 #[derive(Serialize)]
-struct NodeReleaseView {
-    id: String,
+pub(super) struct NodeReleaseView {
+    pub(super) id: String,
     up: bool,
-    release: String,
+    pub(super) release: String,
     rules_max: u32,
 }
 

@@ -100,7 +100,8 @@ pub(super) async fn run(
     let CallFilter { ended, refused, .. } = *filter;
     // If cordctl filters or sorts the calls itself, it must request all of them from the server and
     // apply `--limit` afterwards.
-    let needs_all_calls = filter.filters_locally() || output.options.sort_by.is_some();
+    let is_arranged = output.options.sort_by.is_some() || output.options.selector.is_some();
+    let needs_all_calls = filter.filters_locally() || is_arranged;
     let limit = if needs_all_calls { u32::MAX } else { filter.limit };
     let queue = filter.queue.clone().unwrap_or_default();
     let request = ListCallsRequest {
@@ -117,7 +118,7 @@ pub(super) async fn run(
             [&filter.caller, &filter.agent].map(|it| it.clone().unwrap_or_default());
         let is_wanted = |call: &CallInfo| matches_filter(call, filter);
         let limit = match filter.limit {
-            _ if output.options.sort_by.is_some() => u32::MAX,
+            _ if is_arranged => u32::MAX,
             0 if needs_all_calls => u32::MAX,
             0 => LIMIT_DEFAULT,
             limit => limit,
@@ -134,7 +135,7 @@ pub(super) async fn run(
         return output.list(cluster.tenant_scope(), refusals);
     }
     let calls = response.calls.into_iter().filter(|call| matches_filter(call, filter));
-    let mut calls = output.sorted(calls.collect())?;
+    let mut calls = output.sorted(output.selected(calls.collect())?)?;
     if needs_all_calls && filter.limit > 0 {
         calls.truncate(filter.limit as usize);
     }

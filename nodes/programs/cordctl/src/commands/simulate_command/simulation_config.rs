@@ -9,7 +9,7 @@ use proto::v1::{
 };
 use simulator::what_if_analysis;
 
-use crate::{cli_error::CliError, cluster_connection::ClusterConnection, terminal_text::sanitize};
+use crate::{cli_error::CliError, cluster_connection::ClusterConnection};
 
 /// The original and proposed configurations for a simulation, in the form that the ACD state
 /// machine accepts.
@@ -116,7 +116,7 @@ pub(in crate::commands) fn invalid_configuration(
     what: &'static str,
     errors: &[DocumentError],
 ) -> CliError {
-    let errors = errors.iter().map(|error| sanitize(&config::format_error(error))).collect();
+    let errors = errors.iter().map(crate::commands::apply_command::describe_error).collect();
     CliError::InvalidSimulation { what, errors }
 }
 
