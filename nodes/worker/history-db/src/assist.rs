@@ -48,6 +48,15 @@ impl Database {
     }
 }
 
+/// Returns the user, if they see calls only as one of their agents, and so not what followed a transfer.
+fn only_as_agent(task: &AssistTask) -> Option<&String> {
+    let visibility = task.visibility.as_ref()?;
+    match (&visibility.agents[..], &visibility.teams[..], &visibility.unit_queues[..]) {
+        ([agent], [], []) => Some(agent),
+        _ => None,
+    }
+}
+
 /// Deletes the live transcripts and the summaries of recordings.
 pub(crate) async fn delete_for_recordings(
     tx: &mut Transaction,

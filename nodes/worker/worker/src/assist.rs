@@ -78,10 +78,12 @@ impl Assistant {
 }
 
 fn remove_card_data(review: &mut ReviewSummaryRequest) {
-    for text in [&mut review.reason, &mut review.outcome, &mut review.follow_up] {
-        let statement = Utterance { is_agent: true, text, lacks_context: false };
-        *text = redact(&[statement], "", KeptNumbers { phone: true, order: true }).concat();
-    }
+    // One field can announce what the next one has.
+    let texts = [&mut review.reason, &mut review.outcome, &mut review.follow_up];
+    let statements =
+        texts.each_ref().map(|text| Utterance { is_agent: true, text, lacks_context: false });
+    let redacted = redact(&statements, "", KeptNumbers { phone: true, order: true });
+    texts.into_iter().zip(redacted).for_each(|(text, redacted)| *text = redacted);
 }
 
 /// Redacts messages by the rules for transcripts.

@@ -143,6 +143,7 @@ fn calls_are_transcribed_live_through_failures_and_a_transfer() -> anyhow::Resul
     let stranger = fixture.token("other", &["--role", "admin", "--tenant", "acme"])?;
     let (api, petra) = (fixture.api.clone(), fixture.log_in("petra")?);
     let anna = fixture.log_in_with("anna", "anna-secret")?;
+    let boris = fixture.log_in_with("boris", "boris-secret")?;
     let clara = fixture.log_in_with("clara", "clara-secret")?;
 
     let second = CallParticipant::new(&it.ports, 1_500, CallAnswerPolicy::Reject(603))?;
@@ -211,6 +212,18 @@ fn calls_are_transcribed_live_through_failures_and_a_transfer() -> anyhow::Resul
             .ok()
             .filter(|it| it["state"] == "complete")
     })?;
+    let suggested = boris.post("/summaries", &json!({ "call_id": call }))?;
+    let review =
+        format!("PUT /api/v1/summaries/{}", suggested["summary"]["id"].as_str().unwrap_or("none"));
+    let confirmed = boris
+        .request(&review, &json!({ "outcome": "The security code is", "follow_up": "737" }))?
+        .1;
+    ensure!(confirmed["follow_up"]["text"] == "[redacted]", "{suggested} {confirmed}");
+    for (reader, is_shown) in [(&boris, true), (&petra, true), (&anna, false)] {
+        let listed = reader.get(&format!("/summaries?call_id={call}"))?;
+        ensure!(listed["summaries"][0].is_object() == is_shown, "{listed}");
+    }
+
     let erased = it.cluster.cordctl(&["--tenant", "main", "forget", "+493012345", "--yes"])?;
     ensure!(
         erased.status.success()

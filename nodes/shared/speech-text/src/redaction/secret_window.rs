@@ -93,8 +93,9 @@ impl<'a> SecretWindow<'a> {
         open.digits +=
             if number.kind == Kind::Date { SECRET_DIGITS_MIN } else { number.digits.len() };
         if open.digits < SECRET_DIGITS_MIN {
-            // An engine can turn one digit into a word, as in "to 41".
-            let is_most = open.digits + 1 == SECRET_DIGITS_MIN
+            // An engine can turn digits into words, as in "to 41" or "the code is salmon 3 family".
+            let is_announced = open.is_announced(number);
+            let is_most = (open.digits + 1 == SECRET_DIGITS_MIN || is_announced)
                 && number.kind == Kind::Digits
                 && !token.source.is_agent
                 && !open.has_other_topic;
@@ -145,6 +146,10 @@ impl Expectation {
         }
     }
 
+    fn is_announced(&self, number: &Number) -> bool {
+        (self.cue_end..=self.cue_end + ANNOUNCEMENT_WORDS).contains(&number.tokens.start)
+    }
+
     /// Returns true if a number, which begins with `token`, can be the secret or a part of it.
     fn takes(&self, number: &Number, token: &Token<'_>, run_length: usize) -> bool {
         let is_awaited = self.answer.is_none_or(|it| self.is_request && it == token.utterance);
@@ -154,11 +159,9 @@ impl Expectation {
         }
 
         let is_customer = !token.source.is_agent;
-        let is_announced =
-            (self.cue_end..=self.cue_end + ANNOUNCEMENT_WORDS).contains(&number.tokens.start);
         let is_in_answer = is_customer
             && is_awaited
-            && (self.is_request || is_announced)
+            && (self.is_request || self.is_announced(number))
             && number.digits.len() >= SECRET_DIGITS_MIN;
         match number.kind {
             Kind::Digits => true,

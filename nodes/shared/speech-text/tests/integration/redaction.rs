@@ -248,7 +248,8 @@ fn answer_to_a_request_for_a_secret_is_redacted_in_any_context_and_any_form() {
 
 #[test]
 fn card_data_is_redacted_beside_other_topics() {
-    let dialogues: [&[&str]; 7] = [
+    let dialogues: [&[&str]; 8] = [
+        &["C: The security code in Pamron 3 Pamron."],
         &["C: My PIN for phone banking is 4821."],
         &["C: 4821 is my phone PIN."],
         &["C: My PIN is $48.21."],

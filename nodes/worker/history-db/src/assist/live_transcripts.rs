@@ -12,8 +12,8 @@ use std::{
 use api_types::{
     TenantName,
     v1::{
-        AssistTask, HistoryVisibility, LiveRevision, LiveTranscript, LiveTranscriptState,
-        StoredLiveTranscript, Transcript, TranscriptSegment,
+        AssistTask, LiveRevision, LiveTranscript, LiveTranscriptState, StoredLiveTranscript,
+        Transcript, TranscriptSegment,
     },
 };
 use serde_json::{Value as Json, json};
@@ -287,16 +287,9 @@ pub(super) async fn revisions(
 }
 
 impl ReadRow {
-    /// Returns the position at which a user left the call, if they see it only as one of its agents.
-    fn departure(&self, visibility: &HistoryVisibility) -> Option<u64> {
-        match (&visibility.agents[..], &visibility.teams[..], &visibility.unit_queues[..]) {
-            ([agent], [], []) => self.departures.get(agent).copied(),
-            _ => None,
-        }
-    }
-
     fn into_transcript(self, task: &AssistTask) -> StoredLiveTranscript {
-        let left_ms = task.visibility.as_ref().and_then(|it| self.departure(it));
+        let left_ms =
+            super::only_as_agent(task).and_then(|agent| self.departures.get(agent).copied());
         let (state, problem) = match self.problem {
             _ if self.is_complete => (LiveTranscriptState::Complete, String::new()),
             problem if self.has_end_record => (LiveTranscriptState::Finishing, problem),

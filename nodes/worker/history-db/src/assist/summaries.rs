@@ -154,6 +154,10 @@ pub(super) async fn list(
     if let Some(visibility) = &task.visibility {
         condition += &format!(" AND {}", is_recording_visible(&mut statement, visibility, "s"));
     }
+    if let Some(agent) = super::only_as_agent(task) {
+        condition += &format!(" AND agent = {}", statement.bind(agent.as_str()));
+    }
+
     let sql = format!(
         "SELECT @columns FROM (SELECT a.*, source_id AS recording_id FROM stored_summaries a) s
         WHERE tenant = $1 AND {condition} AND state IN ('accepted', 'edited') ORDER BY created_ms, summary_id"
