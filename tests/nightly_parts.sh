@@ -44,7 +44,7 @@ earlier_release() {
 # slow_tests FILTER: runs the tests that `make test` ignores.
 slow_tests() {
     local extra
-    for extra in linphone ffmpeg speech firefox; do tests/packages.sh $extra; done
+    for extra in linphone ffmpeg speech firefox java; do tests/packages.sh $extra; done
     tests/cargo.sh nextest run --workspace --tests --locked --run-ignored only -E "$1"
 }
 

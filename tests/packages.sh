@@ -41,6 +41,13 @@ if [ "${1:-}" = speech ]; then
         dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
     done
 fi
+# A generated Java client is compiled against these libraries.
+if [ "${1:-}" = java ]; then
+    command -v javac >/dev/null || missing+=(default-jdk-headless)
+    for package in libjackson2-databind-java libjakarta-annotation-api-java libhttpmime-java; do
+        dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
+    done
+fi
 if [ "${1:-}" = audio-quality ]; then
     for package in asterisk-core-sounds-{en,fr,it}-wav codec2-examples libopus0 python3-dev; do
         dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")

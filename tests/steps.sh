@@ -49,8 +49,8 @@ with_files_in_memory() (
 )
 
 check_python() {
-    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/llama tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
-    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/llama tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
+    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/java tests/llama tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
+    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/audio_quality tests/centre tests/clients tests/java tests/llama tests/openapi tests/robot tests/scim tests/servers tests/speech tests/*.py
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s tests/*.py
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" tests/centre/count
     # The Whisper runtime is not installed for these checks.

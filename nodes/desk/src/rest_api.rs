@@ -58,7 +58,8 @@ struct RestApi {
     pool: DescriptorPool,
     fields: FieldTable,
     routes: Vec<Route>,
-    openapi: OnceLock<anyhow::Result<Bytes>>,
+    /// The OpenAPI document, and its variant with single types.
+    openapi: [OnceLock<anyhow::Result<Bytes>>; 2],
 }
 
 impl RestApi {
@@ -66,7 +67,7 @@ impl RestApi {
         let pool = DescriptorPool::decode(api_types::proto_docs::COMMENTED_DESCRIPTORS)?;
         let fields = FieldTable::new(&pool)?;
         let routes = routes::load(&pool, &fields)?;
-        Ok(Self { pool, fields, routes, openapi: OnceLock::new() })
+        Ok(Self { pool, fields, routes, openapi: Default::default() })
     }
 
     fn get() -> Result<&'static Self, ApiError> {
@@ -83,11 +84,17 @@ impl RestApi {
     }
 
     /// Returns the OpenAPI document, which is generated at its first request.
-    fn openapi_json(&self) -> Result<Bytes, ApiError> {
-        let generate = || openapi::document(self).map(|json| Bytes::from(json.to_string()));
-        self.openapi.get_or_init(generate).as_ref().cloned().map_err(|error| {
-            ApiError::internal(format!("cannot generate the OpenAPI document: {error:#}"))
-        })
+    fn openapi_json(&self, has_single_types: bool) -> Result<Bytes, ApiError> {
+        let generate = || {
+            let mut document = openapi::document(self)?;
+            if has_single_types {
+                openapi::single_types::convert(&mut document);
+            }
+            Ok(Bytes::from(document.to_string()))
+        };
+        self.openapi[usize::from(has_single_types)].get_or_init(generate).as_ref().cloned().map_err(
+            |error| ApiError::internal(format!("cannot generate the OpenAPI document: {error:#}")),
+        )
     }
 }
 
@@ -135,7 +142,9 @@ async fn respond(
         if method != Method::GET {
             return Err(ApiError::method_not_allowed(&method, &[&Method::GET]));
         }
-        return Ok(body_response(JSON, convert(move || api.openapi_json()).await?));
+        let has_single_types =
+            parts.uri.query().unwrap_or_default().split('&').any(|it| it == "types=single");
+        return Ok(body_response(JSON, convert(move || api.openapi_json(has_single_types)).await?));
     }
     let route = routes::find(&api.routes, &method, path)?;
     *operation = route.id.as_str();

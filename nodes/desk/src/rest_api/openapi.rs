@@ -7,6 +7,7 @@ mod enums;
 mod error_responses;
 mod examples;
 mod schemas;
+pub(super) mod single_types;
 #[cfg(test)]
 mod tests;
 mod webhooks;
@@ -53,6 +54,12 @@ pub(super) fn document(api: &RestApi) -> anyhow::Result<Value> {
         "operationId": OPENAPI_OPERATION,
         "summary": "Returns this OpenAPI document.",
         "tags": ["openapi"],
+        "parameters": [{
+            "name": "types",
+            "in": "query",
+            "description": "With `single`, each field has one type, as the generators for Java need.",
+            "schema": { "type": "string", "enum": ["single"] },
+        }],
         "security": [],
         "responses": {
             "200": { "description": "Success.", "content": content(JSON, json!({ "type": "object" })) },

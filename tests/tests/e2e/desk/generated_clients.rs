@@ -90,6 +90,16 @@ fn examples_and_documents_match_their_schemas() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "needs a Java compiler; `make nightly` runs it"]
+fn generated_java_client_compiles() -> anyhow::Result<()> {
+    let mut cluster =
+        DevCluster::start(DevClusterOptions::one_node("{ kind: Queue, name: support }"))?;
+    let url = format!("http://{}/api/v1/openapi.json?types=single", cluster.desk()?);
+    let mut command = Command::new(in_repository("tests/python.sh"));
+    run(command.args(["java", "compile_client.py", &url]).current_dir(cluster.dir()))
+}
+
+#[test]
 #[ignore = "takes half a minute; `make nightly` runs it"]
 fn the_crm_guide_works_with_generated_clients() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);

@@ -148,3 +148,24 @@ async fn the_desk_accepts_the_example_of_every_request() {
         assert!(result.is_ok(), "{line}: {result:?}");
     }
 }
+
+#[test]
+fn variant_for_generators_has_one_type_for_each_field() {
+    fn count_choices(value: &Value) -> usize {
+        let forms = value["anyOf"].as_array().into_iter().flatten().map(|it| &it["type"]);
+        let types = value["type"].as_array().into_iter().flatten().chain(forms);
+        let inner = value.as_array().into_iter().flatten().chain(entries(value).map(|(_, it)| it));
+        usize::from(types.filter(|it| *it != "null").count() > 1)
+            + inner.map(count_choices).sum::<usize>()
+    }
+
+    let mut variant = DOCUMENT.clone();
+    super::single_types::convert(&mut variant);
+    assert!(count_choices(&DOCUMENT) > 100);
+    assert_eq!(count_choices(&variant), 0);
+
+    let schemas = &variant["components"]["schemas"];
+    assert_eq!(schemas["Work"]["properties"]["kind"]["type"], json!(["string", "null"]));
+    let text = &schemas["PromptDocument"]["properties"]["text"];
+    assert!(text["type"].is_null() && text["description"].is_string(), "{text}");
+}
