@@ -12,7 +12,7 @@ use crate::public_types::{InviteParams, LegId, SrtpPolicy, TimestampMs, Transpor
 use crate::uri::{Uri, UriScheme};
 
 /// Leg number of the caller.
-const CALLER_LEG: u32 = 1;
+pub(super) const CALLER_LEG: u32 = 1;
 
 impl Endpoint {
     /// Decides where to send an INVITE, and returns its target URI, transport address and route

@@ -2,6 +2,7 @@
 //! refreshes.
 
 use super::in_dialog_requests::{emit_dialog_state, update_remote_media};
+use super::invite_routing::CALLER_LEG;
 use super::shared_endpoint_state::{OutgoingRequest, SharedEndpointState};
 use super::{Endpoint, failover, session_timer};
 use crate::call_leg::{CallLeg, LegEventOutcome, LegState, PendingReinvite};
@@ -267,7 +268,7 @@ impl Endpoint {
             // RFC 3261 14.1: before retrying a re-INVITE, the side that created the Call-ID waits
             // 2.1 to 4 s and the other side up to 2 s. The jitter is deterministic.
             let jitter_ms = core.keys.keyed_hash(b'D', &[&key.to_le_bytes()]) % 1_900;
-            let mut wait_ms = if id.leg == 1 { jitter_ms } else { 2_100 + jitter_ms };
+            let mut wait_ms = if id.leg == CALLER_LEG { jitter_ms } else { 2_100 + jitter_ms };
             if established.media_stale
                 && matches!(status, 491 | 500)
                 && let Some(&quick_ms) =
@@ -350,10 +351,19 @@ impl Endpoint {
             LegState::Established(established)
                 if established.pending_request.is_some_and(|pending| pending.key == key) =>
             {
+                // A caller who no longer knows the call has sent their BYE to the failed gateway.
+                // In a drain, that BYE would have arrived. An agent's phone is not taken to have
+                // hung up, because its caller would then not return to the queue.
+                let missed_bye = status == 481
+                    && is_failover_request
+                    && !established.may_return
+                    && id.leg == CALLER_LEG;
+                let cause = if missed_bye { LegEndCause::Hangup } else { LegEndCause::Failed };
+
                 if !self.core.is_fenced(id) {
                     self.core.hang_up(now, id, &mut leg.dialog, status, "dialog broken");
                 }
-                LegEventOutcome::Ended(LegEndCause::Failed, status)
+                LegEventOutcome::Ended(cause, status)
             }
             LegState::Established(_) | LegState::Incoming(_) | LegState::Outgoing(_) => {
                 LegEventOutcome::Continues

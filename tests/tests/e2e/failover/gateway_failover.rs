@@ -195,6 +195,30 @@ fn gateway_crash_loses_no_calls() -> anyhow::Result<()> {
 }
 
 #[test]
+fn callers_who_hang_up_on_a_dead_gateway_are_not_counted_as_dropped() -> anyhow::Result<()> {
+    let mut centre = BusyContactCentre::start(2)?;
+    let mut leaving = centre.callers.calls();
+    leaving.retain(|call| call.target == centre.cluster.sip(1));
+    let waiting = leaving.iter().filter(|it| centre.queue_order.contains(&it.local_user)).count();
+    ensure!(waiting > 0 && waiting < leaving.len(), "some of them wait, and some talk");
+
+    centre.cluster.kill("g1")?;
+    for call in &leaving {
+        centre.callers.hang_up(&call.id);
+    }
+
+    let ended = centre.cluster.query_until(&["call", "list", "--ended"], |list| {
+        list.as_array().is_some_and(|list| list.len() == leaving.len())
+    })?;
+    let records = ended.as_array().context("a list")?;
+    let count = |outcome: &str| records.iter().filter(|it| it["outcome"] == outcome).count();
+    ensure!(count("abandoned") == waiting, "{ended:#}");
+    ensure!(count("completed") == leaving.len() - waiting, "{ended:#}");
+    ensure!(!ended.to_string().contains("failover-failed"), "{ended:#}");
+    Ok(())
+}
+
+#[test]
 fn only_gateway_recovers_calls_after_restart() -> anyhow::Result<()> {
     let mut centre = BusyContactCentre::start(1)?;
     centre.cluster.kill("g1")?;

@@ -3,7 +3,7 @@
 
 use sip::LegEndCause;
 
-use super::failover::{accept_reinvite, adopt_established};
+use super::failover::{accept_reinvite, adopt_established, successor_gateway};
 use crate::endpoint_harness::*;
 
 const PHONE: &str = "sip:491234@192.0.2.77:5060";
@@ -130,11 +130,27 @@ fn unreachable_phone_is_retried_for_25_seconds() {
 }
 
 #[test]
-fn status_481_ends_adopted_leg_immediately() {
-    let (leg, _, mut harness) = adopt_established(false);
-    harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
-    harness.drain();
-    let reinvite = harness.expect_sent("INVITE ");
-    harness.receive(&response(&reinvite, "481 No Such Call", "", ""));
-    harness.expect_ended(leg, LegEndCause::Failed, 481);
+fn status_481_is_a_hang_up_only_from_the_caller_of_a_failed_gateway() {
+    for (is_caller, is_drain, cause) in [
+        (true, false, LegEndCause::Hangup),
+        (true, true, LegEndCause::Failed),
+        (false, false, LegEndCause::Failed),
+        (false, true, LegEndCause::Failed),
+    ] {
+        let mut previous = new_harness();
+        let (leg, _) =
+            if is_caller { previous.establish_incoming() } else { previous.establish_outgoing() };
+        let dialog_state = previous.endpoint.dialog_state(leg).unwrap();
+        let mut harness = successor_gateway();
+        harness.endpoint.adopt(harness.now, leg, &dialog_state).unwrap();
+        if is_drain {
+            harness.endpoint.allow_return(leg);
+        }
+
+        harness.endpoint.reoffer(harness.now, leg, MEDIA).unwrap();
+        harness.drain();
+        let reinvite = harness.expect_sent("INVITE ");
+        harness.receive(&response(&reinvite, "481 No Such Call", "", ""));
+        harness.expect_ended(leg, cause, 481);
+    }
 }
