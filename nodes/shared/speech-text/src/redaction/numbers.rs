@@ -102,7 +102,19 @@ pub(super) fn find(tokens: &[Token<'_>]) -> Vec<Number> {
 
 /// Returns true for a word that does not interrupt a number.
 pub(super) fn is_filler(token: &Token<'_>) -> bool {
-    CONNECTORS.contains(&token.text) || HESITATIONS.contains(&token.text)
+    // An engine may write "double eight four" as "W-84".
+    let is_prefix = token.text.len() == 1
+        && token.text.starts_with(char::is_alphabetic)
+        && token.after().starts_with('-');
+    is_prefix || CONNECTORS.contains(&token.text) || HESITATIONS.contains(&token.text)
+}
+
+/// Counts a number's digits, with a word such as "for" before it, which may be a misheard digit.
+pub(super) fn possible_length(tokens: &[Token<'_>], number: &Number) -> usize {
+    let start = number.tokens.start;
+    let has_homophone =
+        following(tokens, start).is_some() && HOMOPHONES.contains(&tokens[start - 1].text);
+    number.digits.len() + usize::from(has_homophone)
 }
 
 fn number(tokens: &[Token<'_>], range: Range<usize>, digits: String, kind: Kind) -> Number {

@@ -6,7 +6,7 @@ use std::{collections::HashSet, ops::RangeInclusive};
 
 use super::{
     Token,
-    numbers::{Kind, Number, is_year},
+    numbers::{Kind, Number, is_year, possible_length},
     secret_window::SECRET_DIGITS_MIN,
     topics::{Cue, TOPIC_WORDS, Topic},
 };
@@ -21,7 +21,8 @@ const CUE_AFTER_WORDS: usize = 3;
 const CARD_ENDING_WORDS: usize = 4;
 
 const PAYMENTS: WordList = WordList(
-    "pay paying payment bezahlen zahlen zahlung оплатить оплата pagar pago payer paiement",
+    "pay paying payment bank purchase transaction checkout bezahlen zahlen zahlung kauf оплатить \
+     оплата банк покупка pagar pago banco compra payer paiement banque achat",
 );
 /// The last four digits of a card may be stored.
 const CARD_ENDINGS: WordList = WordList(
@@ -42,7 +43,9 @@ pub(super) fn mark(tokens: &[Token<'_>], numbers: &[Number], cues: &[Cue], marks
     };
     let suspects = numbers.iter().filter(|number| {
         number.kind == Kind::Digits
-            && SECRET_DIGITS.contains(&number.digits.len())
+            && [number.digits.len(), possible_length(tokens, number)]
+                .iter()
+                .any(|it| SECRET_DIGITS.contains(it))
             && !tokens[number.tokens.start].source.is_agent
             && is_near_payment(number.tokens.start)
             && !is_explained(number, tokens, cues)

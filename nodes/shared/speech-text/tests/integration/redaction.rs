@@ -248,7 +248,10 @@ fn answer_to_a_request_for_a_secret_is_redacted_in_any_context_and_any_form() {
 
 #[test]
 fn card_data_is_redacted_beside_other_topics() {
-    let dialogues: [&[&str]; 8] = [
+    let dialogues: [&[&str]; 11] = [
+        &["A: May I take a card?", "C: for W-84, W-84, W-08, W-00, T-11."],
+        &["A: The long number went in. Now the short one?", "C: Can I just say it for 0.5."],
+        &["A: The bank wants a check. Read me what's next to where you signed.", "C: 949."],
         &["C: The security code in Pamron 3 Pamron."],
         &["C: My PIN for phone banking is 4821."],
         &["C: 4821 is my phone PIN."],
