@@ -354,7 +354,7 @@ fn reinvite_that_overtakes_the_previous_gateways_ack_is_repeated_at_once() {
 #[test]
 fn permanent_reinvite_failure_ends_adopted_leg() {
     for (status, cause, number) in [
-        ("481 Gone", LegEndCause::Failed, 481),
+        ("481 Gone", LegEndCause::Hangup, 481),
         ("488 No", LegEndCause::Media, 488),
         ("403 No", LegEndCause::Failed, 403),
     ] {
