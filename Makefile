@@ -111,7 +111,7 @@ nightly: ## Run the slow tests in parts of at most 40 minutes, and record their 
 nightly-status: ## List the parts of make nightly, and show which have passed on this commit
 	@$(NIGHTLY) status
 
-load: packages load-programs ## Run the benchmarks for docs/performance.md: make load [LOAD="--only media"]
+load: packages load-programs ## Run the benchmarks for docs/reference/performance.md: make load [LOAD="--only media"]
 	tests/packages.sh rtpengine
 	tests/packages.sh speech
 	$(MAKE) former FORMER=$(PREVIOUS)
@@ -152,11 +152,11 @@ advisories: ## Check the dependencies for security advisories, in a download or 
 # The oldest release that the Helm chart supports.
 FORMER_K8S ?= 65855ca
 K8S_TRIAL = PYTHONPATH=k8s k8s/python.sh k8s/trial/main.py --programs target/kubernetes $(if $(KEEP),--keep)
-k8s: image whisper-image load-programs k8s-programs ## Test docs/production.md and docs/kubernetes.md on a real Kubernetes cluster: install, calls, scaling, upgrade, data loss and restore
+k8s: image whisper-image load-programs k8s-programs ## Test docs/guides/sres/production.md and docs/guides/sres/kubernetes.md on a real Kubernetes cluster: install, calls, scaling, upgrade, data loss and restore
 	$(MAKE) former FORMER=$(FORMER_K8S) WHAT=image
 	$(K8S_TRIAL) --former target/former/$(FORMER_K8S) --crowd target/release/crowd
 
-k8s-production: image whisper-image k8s-programs ## Test only docs/production.md, which needs no earlier release
+k8s-production: image whisper-image k8s-programs ## Test only docs/guides/sres/production.md, which needs no earlier release
 	$(K8S_TRIAL)
 
 k8s-programs:
@@ -180,7 +180,7 @@ whisper-image: ## Build an OCI image with the local speech engine: target/image/
 	@tests/packages.sh release
 	k8s/python.sh k8s/whisper_image.py --output '$(TARGET_DIR)/image' $(WHISPER_MODELS)
 
-package: build ## Build a Debian package with systemd units, man pages and completions in target/package (see docs/install.md)
+package: build ## Build a Debian package with systemd units, man pages and completions in target/package (see docs/guides/sres/install.md)
 	nodes/programs/cordboard/package/build.sh
 
 # These are set with =, so only the command line changes them: an unrelated REGISTRY in the environment causes no push.

@@ -255,8 +255,8 @@ tests:
       - alertname: CordboardLimitReached
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { limit: log_ins, severity: info }, exp_annotations: { summary: "The resource limit log_ins was reached 10 times in 5 minutes: see docs/limits.md", runbook_url: "docs/alerts.md#cordboardlimitreached" } }
-          - { exp_labels: { limit: mailbox, severity: info }, exp_annotations: { summary: "The resource limit mailbox was reached 5 times in 5 minutes: see docs/limits.md", runbook_url: "docs/alerts.md#cordboardlimitreached" } }
+          - { exp_labels: { limit: log_ins, severity: info }, exp_annotations: { summary: "The resource limit log_ins was reached 10 times in 5 minutes: see docs/reference/limits.md", runbook_url: "docs/alerts.md#cordboardlimitreached" } }
+          - { exp_labels: { limit: mailbox, severity: info }, exp_annotations: { summary: "The resource limit mailbox was reached 5 times in 5 minutes: see docs/reference/limits.md", runbook_url: "docs/alerts.md#cordboardlimitreached" } }
       - alertname: CordboardMoveFailed
         eval_time: 55m
         exp_alerts:

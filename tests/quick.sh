@@ -37,7 +37,7 @@ for file in "${changed[@]}"; do
         k8s/image/*) select_package_of "$file" ;;
         tests/nightly.sh | tests/failed_tests.py | Makefile) checks[python]=1 ;;
         k8s/*.md | tests/README.md | tests/*.sh | tests/sipp/* | tests/load/*.xml | tests/fixtures/*) unchecked+=("$file") ;;
-        k8s/* | docs/production.md) checks[python]=1 checks[chart]=1 ;;
+        k8s/* | docs/guides/sres/production.md) checks[python]=1 checks[chart]=1 ;;
         nodes/whisper/* | tests/clients/* | tests/llama/* | tests/openapi/* | tests/robot/* | tests/servers/* | tests/speech/*) checks[python]=1 ;;
         tests/browser/*) checks[javascript]=1 ;;
         nodes/desk/pages/* | nodes/desk/bundle/* | nodes/desk/tools/* | nodes/desk/*.json) checks[javascript]=1 packages[desk]=1 ;;

@@ -1,4 +1,4 @@
-# The template "Book an appointment", which docs/ivr-templates.md describes.
+# The template "Book an appointment", which docs/guides/ivr/ivr-templates.md describes.
 # Replace the lookup's URL and the queue `support` with your own.
 kind: Flow
 name: book-appointment

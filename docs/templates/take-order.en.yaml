@@ -1,4 +1,4 @@
-# The template "Take an order", which docs/ivr-templates.md describes.
+# The template "Take an order", which docs/guides/ivr/ivr-templates.md describes.
 # Replace the lookup's URL and the queue `support` with your own.
 kind: Flow
 name: take-order

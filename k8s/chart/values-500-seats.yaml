@@ -1,5 +1,5 @@
-# Resources for 500 agents who all talk and are all recorded, as docs/sizing.md calculates them. Add this file after
-# values-production.yaml. The speech engine is sized separately; see docs/local-speech-engine.md.
+# Resources for 500 agents who all talk and are all recorded, as docs/guides/sres/sizing.md calculates them. Add this file after
+# values-production.yaml. The speech engine is sized separately; see docs/guides/storage/speech-engines.md.
 
 nodes:
   resources:

@@ -1,12 +1,12 @@
 # Values for a highly available contact centre that records and transcribes its calls, with PostgreSQL and an object store.
 #
-# Use this file unchanged, and put what belongs to your site in two files of your own, as docs/production.md shows:
+# Use this file unchanged, and put what belongs to your site in two files of your own, as docs/guides/sres/production.md shows:
 #
 #   site.yaml      image.repository, recording.store, backups.to and backups.secret
 #   secrets.yaml   the Secrets cordboard-database, cordboard-store, cordboard-backups and cordboard-secrets-key
 #
 # values.yaml describes every value. These values suit about 50 seats. For more, add values-500-seats.yaml or
-# values-5000-seats.yaml, or follow docs/sizing.md.
+# values-5000-seats.yaml, or follow docs/guides/sres/sizing.md.
 
 # Kubernetes evicts other pods before those that carry calls.
 priorityClasses: { create: true }

@@ -68,12 +68,12 @@ nodes:
   # With `create`, the chart creates the account with `annotations`, and the name is optional.
   serviceAccount: { create: false, name: "", annotations: {} }
   # Secret with the keys that encrypt stored secrets and TOTP seeds, which only nodes get. Each entry is the output of
-  # `openssl rand -base64 32`. Keep a copy outside the cluster. See docs/secrets.md.
+  # `openssl rand -base64 32`. Keep a copy outside the cluster. See docs/guides/security/secrets.md.
   secretsKeySecret:
     name: ""
     # The Secret's entries. The first key encrypts.
     keys: [key-1]
-  # Extra command-line flags, each written as --name=value; see docs/processes.md.
+  # Extra command-line flags, each written as --name=value; see docs/reference/processes.md.
   flags: []
   env: []
   # Extra volumes, and their mounts in the container. The names data and certificates are taken.
@@ -247,7 +247,7 @@ workers:
   volumes: []
   volumeMounts: []
 
-# SQL database for contact history, searches and webhooks; see docs/history.md. Choose one of the two, or neither.
+# SQL database for contact history, searches and webhooks; see docs/guides/storage/history.md. Choose one of the two, or neither.
 database:
   # A SQLite file on the volume RELEASE-history, which `helm uninstall` keeps. It runs one worker pod, even if
   # workers.replicas is 0, and allows no second one.
@@ -265,7 +265,7 @@ database:
     # URL sets another sslmode.
     caSecret: { name: "", key: ca.crt }
 
-# Call recording, which needs the database; see docs/recording-storage.md.
+# Call recording, which needs the database; see docs/guides/storage/recording-storage.md.
 recording:
   # An s3://, gs:// or az:// URL. A folder must be a shared volume in gateways.volumes and in the workers' volumes.
   # If empty, calls cannot be recorded.
@@ -289,7 +289,7 @@ recording:
     sizeMiB: 1024
     # Gives each gateway its own PersistentVolumeClaim, which is recommended. Without it or `volume`, the spool is an
     # emptyDir, and a pod that is deleted while the store is down loses its audio. To change these values in an existing
-    # release, see "Call recording spool" in docs/kubernetes.md.
+    # release, see "Call recording spool" in docs/guides/sres/kubernetes.md.
     persistence:
       enabled: false
       # If empty, the size is twice sizeMiB.
@@ -310,7 +310,7 @@ mail:
   user: ""
   # The Secret and key that hold the user's password.
   passwordSecret: { name: "", key: password }
-  # OAuth 2.0 (XOAUTH2) instead of a password, for Microsoft 365 and Gmail; see --smtp-oauth-* in docs/processes.md.
+  # OAuth 2.0 (XOAUTH2) instead of a password, for Microsoft 365 and Gmail; see --smtp-oauth-* in docs/reference/processes.md.
   oauth:
     tokenUrl: ""
     clientId: ""
@@ -357,14 +357,14 @@ stt:
     apiKeySecret: { name: "", key: api-key }
     apiKeyHeader: ""
 
-# OpenAI-compatible chat service, which writes summaries for agents; see docs/agent-assist.md.
+# OpenAI-compatible chat service, which writes summaries for agents; see docs/guides/managers/agent-assist.md.
 llm:
   url: ""
   model: ""
   apiKeySecret: { name: "", key: api-key }
   apiKeyHeader: ""
 
-# The local speech engine, instead of stt.url; see docs/local-speech-engine.md. It also speaks text prompts, unless tts.url
+# The local speech engine, instead of stt.url; see docs/guides/storage/speech-engines.md. It also speaks text prompts, unless tts.url
 # is set. `make push` builds and pushes its image.
 whisper:
   enabled: false
@@ -399,7 +399,7 @@ configuration:
   configMaps: []
   # Names of existing Secrets with such files, for documents that contain passwords.
   secrets: []
-  # Delete the documents that were removed from these sources; see "Prune" in docs/configuration.md. This also deletes
+  # Delete the documents that were removed from these sources; see "Prune" in docs/reference/configuration.md. This also deletes
   # the documents of the same tenants that you applied yourself with `cordctl apply --prune`.
   prune: true
 
@@ -476,7 +476,7 @@ monitoring:
 networkPolicy:
   # Restrict the incoming connections of the pods in the release's namespace.
   enabled: true
-  # Restrict their outgoing connections; see "Restrict outgoing connections" in docs/production.md. Each list holds the
+  # Restrict their outgoing connections; see "Restrict outgoing connections" in docs/guides/sres/production.md. Each list holds the
   # egress rules of a NetworkPolicy, which the chart gives to the pods that need that destination. A rule without `to`
   # allows every address, and an empty list allows nothing.
   egress:

@@ -1,4 +1,4 @@
-"""Tests of values-production.yaml with the files of docs/production.md: the Secrets, the master key and Whisper."""
+"""Tests of values-production.yaml with the files of docs/guides/sres/production.md: the Secrets, the master key and Whisper."""
 
 import ast
 import base64
@@ -48,7 +48,7 @@ def page_problems(objects: list[Object]) -> Iterator[str]:
     """Check that the page is short, pushes every image, and leaves no Secret for the user to create."""
     commands = re.findall(r"^\$ (.*)", PAGE, re.MULTILINE)
     if len(commands) > COMMANDS_MAX or any(re.search(r"&&|;|\|", command) for command in commands):
-        yield f"docs/production.md may have at most {COMMANDS_MAX} simple commands"
+        yield f"docs/guides/sres/production.md may have at most {COMMANDS_MAX} simple commands"
 
     from_jobs = {MASTER_KEY, *(f"cordboard-{part}" for part in ("nodes", "gateways", "desks", "workers"))}
     for name, pod in pods(objects).items():
@@ -105,7 +105,7 @@ def master_key_problems(objects: list[Object]) -> Iterator[str]:
     if verbs != {"get", "create"}:
         yield f"the roles must allow only reading and creating the master key, not {verbs}"
 
-    # The last is the first step of a restore in docs/disaster-recovery.md.
+    # The last is the first step of a restore in docs/guides/sres/backup.md.
     own_key: Values = POSTGRES | {"recording": {"store": "s3://a/", "masterKeySecret": {"name": "own"}}}
     no_store: Values = {"recording": {"store": "", "secret": "", "masterKeySecret": {"name": ""}}}
     for values in (own_key, merged(VALUES, no_store)):

@@ -1,6 +1,6 @@
-"""Runs the commands of docs/production.md and docs/kubernetes.md on a real Kubernetes cluster, with simulated calls.
+"""Runs the commands of docs/guides/sres/production.md and docs/guides/sres/kubernetes.md on a real Kubernetes cluster, with simulated calls.
 
-`make k8s` runs this test. It needs root, the tools from `programs.sh` and the images. docs/kubernetes.md also needs the
+`make k8s` runs this test. It needs root, the tools from `programs.sh` and the images. docs/guides/sres/kubernetes.md also needs the
 image of an earlier release and the `crowd` program, and is left out without them.
 """
 
@@ -174,7 +174,7 @@ def test_quorum_recovery(workstation: Workstation) -> None:
 
 
 def test_kubernetes_page(workstation: Workstation, previous_release: Path, generator: CallGenerator) -> None:
-    """Run every block of docs/kubernetes.md, starting from an empty cluster."""
+    """Run every block of docs/guides/sres/kubernetes.md, starting from an empty cluster."""
     cluster = workstation.cluster
     watch.start_prometheus(cluster.folder, cluster.config, ROOT / "k8s" / "alerts.yaml")
     test_helm_lifecycle(workstation, previous_release, generator)
@@ -183,7 +183,7 @@ def test_kubernetes_page(workstation: Workstation, previous_release: Path, gener
     test_kustomize_install(workstation, generator)
     test_quorum_recovery(workstation)
     if workstation.page.remaining_blocks:
-        raise RuntimeError(f"these blocks of docs/kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
+        raise RuntimeError(f"these blocks of docs/guides/sres/kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
 
 
 def main() -> None:

@@ -1,4 +1,4 @@
-"""Follows docs/production.md from an empty cluster to a transcribed call, and then tries to lose the master key."""
+"""Follows docs/guides/sres/production.md from an empty cluster to a transcribed call, and then tries to lose the master key."""
 
 import base64
 import json
@@ -36,7 +36,7 @@ def test_production_guide(workstation: Workstation, database: dict[str, str], st
     wait_for("the transcript", lambda: json.loads(workstation.cordctl("-o", "json", "transcript", "search")), 300)
     page.run_section("6. Read the transcript")
     if page.remaining_blocks:
-        raise RuntimeError(f"these blocks of docs/production.md were not run:\n{page.remaining_blocks}")
+        raise RuntimeError(f"these blocks of docs/guides/sres/production.md were not run:\n{page.remaining_blocks}")
     workstation.cordctl("doctor")
     print("a call was recorded in the object store and transcribed", flush=True)
 

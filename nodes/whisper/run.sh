@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Starts the local speech engine; see --help and docs/local-speech-engine.md.
+# Starts the local speech engine; see --help and docs/guides/storage/speech-engines.md.
 # The first run installs the runtime in target/whisper or $WHISPER_HOME, and converts the model there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

@@ -1,6 +1,6 @@
 //! The gRPC services and messages, generated from `proto/cordboard/v1/*.proto`.
 //!
-//! The `.proto` files are the documentation and use the terms of `docs/glossary.md`. The messages
+//! The `.proto` files are the documentation and use the terms of `docs/concepts/glossary.md`. The messages
 //! are re-exported from the `api_types` crate, which code without gRPC can use directly.
 //!
 //! Some types have two names: the one in the `.proto` file, such as `Kept`, and a standard one,

@@ -14,7 +14,7 @@ export const [PORT = '', ADMIN_TOKEN = ''] = SETTINGS.split(' ');
 export const WEBSITE = `http://localhost:${PORT}`;
 export const SECRET = 'a-secret-of-at-least-32-characters';
 
-const GUIDE = (await readFile(new URL('../../docs/web-chat.md', import.meta.url), 'utf8'))
+const GUIDE = (await readFile(new URL('../../docs/guides/channels/web-chat.md', import.meta.url), 'utf8'))
   .replaceAll('https://shop.example.com', WEBSITE).replaceAll('https://desk.example.com', DESK);
 /** Returns the guide's examples in a language. @param {string} language */
 export const examples = (language) => [...GUIDE.matchAll(new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``, 'g'))].map((match) => String(match[1]));

@@ -227,7 +227,7 @@ async function deskTakesOverAndRingsAlone(page, desk) {
 }
 
 await runScenario(async () => {
-  assert.ok((await readFile(new URL('../../docs/embedded-phone.md', import.meta.url), 'utf8')).includes(EXAMPLE), 'the manual shows the example');
+  assert.ok((await readFile(new URL('../../docs/guides/integrators/embedded-phone.md', import.meta.url), 'utf8')).includes(EXAMPLE), 'the manual shows the example');
   assert.ok(EXAMPLE.trimEnd().split('\n').length <= 30, 'the example has at most 30 lines');
   const first = await openTab(crm.url);
   const token = await logsInThroughPopup(first);

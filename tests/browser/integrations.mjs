@@ -33,7 +33,7 @@ async function createScopedToken(page) {
   const refusal = await page.request.post(`${address}/api/v1/tokens`, { data: { name: 'x', role: 'viewer', scopes: ['x'] }, headers: { origin: address } });
   const accepted = /allowed: (.*)\)/.exec((await refusal.json()).message)?.[1]?.split(', ');
   assert.deepEqual(offered.sort(), accepted?.sort());
-  const manual = await readFile(new URL('../../docs/api-tokens.md', import.meta.url), 'utf8');
+  const manual = await readFile(new URL('../../docs/guides/integrators/api-tokens.md', import.meta.url), 'utf8');
   assert.deepEqual(offered.filter((scope) => !manual.includes(`\`${scope}\``)), []);
 
   await field(dialog, 'Live calls and agents').selectOption('Full access');

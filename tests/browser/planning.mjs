@@ -1,4 +1,4 @@
-// Follows docs/planning.md as a supervisor and an agent: node planning.mjs http://127.0.0.1:PORT TENANT. The queue Support has no history, and
+// Follows docs/guides/analysts/planning.md as a supervisor and an agent: node planning.mjs http://127.0.0.1:PORT TENANT. The queue Support has no history, and
 // its agents anna, ben and carl are logged out.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
@@ -14,7 +14,7 @@ const HOUR_MS = 3_600_000;
 const now = Math.floor(Date.now() / 60_000) * 60_000;
 const today = new Date(now).toLocaleDateString('sv', { timeZone: 'Europe/Berlin' });
 const day = (/** @type {number} */ offset) => new Date(Date.parse(today) + offset * 24 * HOUR_MS).toISOString().slice(0, 10);
-const guide = await readFile(new URL('../../docs/planning.md', import.meta.url), 'utf8');
+const guide = await readFile(new URL('../../docs/guides/analysts/planning.md', import.meta.url), 'utf8');
 const [historyExample = '', shiftExample = ''] = [...guide.matchAll(/```csv\n([^`]*)/g)].map((match) => match[1]);
 
 const press = (/** @type {Page} */ page, /** @type {string | RegExp} */ name) => page.getByRole('button', { name, exact: true }).first().click();

@@ -15,7 +15,7 @@ import { formatLocalInput, formatTime, parseLocalInput, setTimeZone, timeZone } 
 /** Returns the sum of some visits and work, beside event counters that no rate may use. @param {object} visits @param {object} work */
 const figuresOf = (visits, work = {}) => sumCounts([/** @type {any} */ ({ offered: 999, answered: 999, visits, work })]);
 
-test('metrics match the example in docs/statistics.md', () => {
+test('metrics match the example in docs/concepts/statistics.md', () => {
   const visits = { offered: 100, closed: 12, answered: 75, callbacks: 5, abandoned: 20, abandoned_short: 5, service_level_met: 60, service_level_excluded: 10, wait_ms: 1_125_000 };
   const total = figuresOf(visits, { handled: 2, talk_ms: 100, hold_ms: 20, consult_ms: 30, wrap_up_ms: 50, outbound_ms: 900 });
   assert.deepEqual([METRICS.offered, METRICS.answered, METRICS.service_level, METRICS.abandonment, METRICS.asa, METRICS.aht].map(({ value }) => value(total)), [100, 75, 60 / 90, 15 / 95, 15000, 100]);
@@ -44,7 +44,7 @@ test('counters from before cluster version 16 keep the figures of their release'
   assert.equal(METRICS.asa.value(sumCounts([])), undefined, 'no call was answered');
 });
 
-test('occupancy matches the example in docs/channel-reports.md, and includes a chat during a break', () => {
+test('occupancy matches the example in docs/guides/analysts/reports.md, and includes a chat during a break', () => {
   const minute = 60_000;
   const total = sumCounts([{ state_ms: [0, 0, 40 * minute, 0, 20 * minute] }, { conversation_ms: 20 * minute }, { conversation_ms: 5 * minute }]);
   assert.equal(METRICS.occupancy.value(total), 0.75);

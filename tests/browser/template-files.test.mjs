@@ -32,7 +32,7 @@ for (const { template, name, title, url } of FILES) {
       // Without a default language, the flow sets its own, so the file works in every contact centre.
       const answers = { name, title, url, language, defaultLanguage: '', queue: { kind: 'Queue', name: 'support' }, secondQueue: undefined, schedule: undefined };
       const documents = buildTemplate(template, answers, (key = '') => `${name}-${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`);
-      const header = `# The template "${title}", which docs/ivr-templates.md describes.\n# Replace the lookup's URL and the queue \`support\` with your own.\n`;
+      const header = `# The template "${title}", which docs/guides/ivr/ivr-templates.md describes.\n# Replace the lookup's URL and the queue \`support\` with your own.\n`;
       const text = header + documents.map(print).join('---\n');
       const file = new URL(`../../docs/templates/${name}.${language}.yaml`, import.meta.url);
       if (process.env['UPDATE_GOLDEN']) writeFileSync(file, text);

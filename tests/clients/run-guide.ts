@@ -1,4 +1,4 @@
-// node run-guide.js PORT: runs the TypeScript code of docs/crm.md. The test copies this file beside that code and the generated types.
+// node run-guide.js PORT: runs the TypeScript code of docs/tutorials/crm.md. The test copies this file beside that code and the generated types.
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import type { components } from './cordboard.js';

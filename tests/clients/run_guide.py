@@ -1,4 +1,4 @@
-"""run_guide.py PORT: runs the Python code of docs/crm.md, which is crm.py in the current folder."""
+"""run_guide.py PORT: runs the Python code of docs/tutorials/crm.md, which is crm.py in the current folder."""
 
 import importlib
 import queue

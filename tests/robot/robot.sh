@@ -1,3 +1,3 @@
 #!/usr/bin/env bash
-# The example voice bot of docs/voice-bots.md.
+# The example voice bot of docs/guides/integrators/voice-bots.md.
 exec "$(dirname "$0")/../python.sh" robot robot.py "$@"

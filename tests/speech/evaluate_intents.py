@@ -5,7 +5,7 @@ DATA is a folder with `train.csv` and `test.csv` from github.com/PolyAI-LDN/task
 applied to the cluster.
 
 A seed splits each data set's intents into two halves. The matcher's constants were chosen on the tuning half. The exit
-status is 1 if a target of docs/speech-intents.md is missed.
+status is 1 if a target of docs/guides/ivr/speech-intents.md is missed.
 """
 
 import argparse

@@ -57,7 +57,7 @@ fn alert_test(declaration: &Declaration) -> String {
 fn runbook_entry(declaration: &Declaration) -> String {
     let Declaration { alert, title, impact, remedy, .. } = declaration;
     format!(
-        "\n## {alert}\n\nThe {title} is [down or degraded](health.md#states), and `cordctl status` shows the \
+        "\n## {alert}\n\nThe {title} is [down or degraded](guides/sres/monitoring.md#states), and `cordctl status` shows the \
          error.\n{impact}\n{remedy}\n"
     )
 }
@@ -91,12 +91,16 @@ fn every_dependency_has_a_tested_alert_and_a_runbook_entry() {
 fn web_application_and_manual_name_every_dependency() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let read = |file: &str| fs::read_to_string(root.join(file)).expect("the file exists");
-    let (messages, manual) = (read("nodes/desk/pages/health/messages.ts"), read("docs/health.md"));
+    let (messages, manual) =
+        (read("nodes/desk/pages/health/messages.ts"), read("docs/guides/sres/monitoring.md"));
 
     for kind in DependencyKind::ALL {
         let label = kind.declaration().label;
         let translations = messages.matches(&format!("\n  {label}: [")).count();
         assert_eq!(translations, 2, "messages.ts needs a title and an impact for {label}");
-        assert!(manual.contains(&format!("| `{label}` |")), "docs/health.md lacks {label}");
+        assert!(
+            manual.contains(&format!("| `{label}` |")),
+            "docs/guides/sres/monitoring.md lacks {label}"
+        );
     }
 }

@@ -22,7 +22,7 @@ use crate::{
 
 const CHECK: Check = Check::Dependency(DependencyKind::Trunk);
 const REMEDY: &str = "Let the carrier accept connections from every gateway. For TLS, set the trunk's \
-                      `domain` to a name in the carrier's certificate. See docs/trunks.md#calls-that-fail-over.";
+                      `domain` to a name in the carrier's certificate. See docs/guides/telephony/trunks.md#calls-that-fail-over.";
 
 /// What the check needs to connect as a call would.
 pub(crate) struct FailoverCheck {

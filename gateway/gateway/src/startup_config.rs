@@ -1,5 +1,5 @@
 //! The gateway's startup configuration: command-line flags, defaults and limits.
-//! `docs/processes.md` is generated from it.
+//! `docs/reference/processes.md` is generated from it.
 
 use std::{
     net::{IpAddr, SocketAddr},

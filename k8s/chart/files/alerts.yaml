@@ -331,7 +331,7 @@ groups:
           or increase(cordboard_desk_limit_reached_total[5m])) > 0
         labels: { severity: info }
         annotations:
-          summary: "The resource limit {{ $labels.limit }} was reached {{ $value | humanize }} times in 5 minutes: see docs/limits.md"
+          summary: "The resource limit {{ $labels.limit }} was reached {{ $value | humanize }} times in 5 minutes: see docs/reference/limits.md"
           runbook_url: docs/alerts.md#cordboardlimitreached
       - alert: CordboardMoveFailed
         expr: sum by (cordboard_cluster) (increase(cordboard_node_tenant_moves_total{outcome="failed"}[15m])) > 0

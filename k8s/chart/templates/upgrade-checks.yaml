@@ -3,7 +3,7 @@
 {{- $now := int .replicas }}
 {{- $wanted := int $.Values.nodes.replicas }}
 {{- if lt (add1 $wanted) $now }}
-{{- fail (printf "nodes.replicas cannot go from %d to %d: deleting several nodes at once can lose the quorum. Remove one node at a time, as described under \"Scale\" in docs/kubernetes.md." $now $wanted) }}
+{{- fail (printf "nodes.replicas cannot go from %d to %d: deleting several nodes at once can lose the quorum. Remove one node at a time, as described under \"Scale\" in docs/guides/sres/kubernetes.md." $now $wanted) }}
 {{- end }}
 {{- range (first .template.spec.containers).args }}
 {{- if and (hasPrefix "--cluster=" .) (ne . (printf "--cluster=%s" $.Values.cluster)) }}
@@ -12,7 +12,7 @@
 {{- end }}
 {{- with ($.Values.nodes.secretsKeySecret).name }}
 {{- if not (or (hasKey ($.Values.secrets | default dict) .) (include "cordboard.live.secretsKey" $ | fromJson)) }}
-{{- fail (printf "the nodes could not start without the Secret %s. Create it as described under \"The secrets key\" in docs/production.md, or set nodes.secretsKeySecret.name to \"\" if the nodes have never had a key." .) }}
+{{- fail (printf "the nodes could not start without the Secret %s. Create it as described under \"The secrets key\" in docs/guides/sres/production.md, or set nodes.secretsKeySecret.name to \"\" if the nodes have never had a key." .) }}
 {{- end }}
 {{- end }}
 {{- $claim := (first .volumeClaimTemplates).spec }}
@@ -25,7 +25,7 @@
 {{- $now := (first (.volumeClaimTemplates | default (list dict))).spec }}
 {{- $wanted := include "cordboard.recording.spoolClaim" $ | fromJson }}
 {{- if ne (include "cordboard.recording.claimIdentity" $now) (include "cordboard.recording.claimIdentity" $wanted) }}
-{{- fail "the claims of recording.spool.persistence cannot be added, removed or changed: Kubernetes does not allow that for a StatefulSet. Delete the gateways' StatefulSet with --cascade=orphan and upgrade again, as described under \"Call recording spool\" in docs/kubernetes.md." }}
+{{- fail "the claims of recording.spool.persistence cannot be added, removed or changed: Kubernetes does not allow that for a StatefulSet. Delete the gateways' StatefulSet with --cascade=orphan and upgrade again, as described under \"Call recording spool\" in docs/guides/sres/kubernetes.md." }}
 {{- end }}
 {{- end }}
 {{- if .Values.gateways.loadBalancer.enabled }}

@@ -1,4 +1,4 @@
-//! Command-line options of the desk web server. `docs/processes.md` is generated from them.
+//! Command-line options of the desk web server. `docs/reference/processes.md` is generated from them.
 
 use std::{net::SocketAddr, path::PathBuf};
 

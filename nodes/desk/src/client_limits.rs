@@ -1,5 +1,5 @@
 //! Limits the connections, API requests and login attempts that the web server accepts from
-//! browsers. A metric counts the rejections by limit name, and `docs/limits.md` lists the limits.
+//! browsers. A metric counts the rejections by limit name, and `docs/reference/limits.md` lists the limits.
 
 use std::{
     collections::{HashMap, HashSet},

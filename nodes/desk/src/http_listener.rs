@@ -176,6 +176,9 @@ async fn route(
             desk.settings.clone(),
         )
             .into_response(),
+        path if is_get && (path == "/docs" || path.starts_with("/docs/")) => {
+            (desk.manual)(path, request.headers()).map(Body::from)
+        }
         path if is_get => desk.assets.get(path, request.headers()),
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
     };

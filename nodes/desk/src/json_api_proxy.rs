@@ -374,7 +374,7 @@ fn json_response(code: StatusCode, text: Vec<u8>) -> Response {
 mod tests {
     #[test]
     fn manual_lists_the_public_services() {
-        let page = include_str!("../../../docs/http-api.md");
+        let page = include_str!("../../../docs/guides/integrators/http-api.md");
         let list = page.split_once("The services are ").and_then(|(_, rest)| rest.split_once('.'));
         let listed =
             Vec::from_iter(list.expect("the page has the list").0.split('`').skip(1).step_by(2));

@@ -59,9 +59,13 @@ use update_json_cache::UpdateJsonCache;
 /// Maximum time that in-flight requests get to finish at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Answers a GET request for the manual at `/docs`, given the request's path and headers.
+pub type Manual = fn(&str, &axum::http::HeaderMap) -> axum::http::Response<bytes::Bytes>;
+
 /// The state that all request handlers share.
 struct WebServerState {
     assets: StaticAssets,
+    manual: Manual,
     chat: web_chat::WebChat,
     descriptors: ProtoDescriptors,
     json_cache: UpdateJsonCache,
@@ -117,7 +121,7 @@ impl WebServerState {
     }
 }
 
-/// Returns `OpenMetrics` text with at least one series of every metric. `docs/metrics.md` is
+/// Returns `OpenMetrics` text with at least one series of every metric. `docs/reference/metrics.md` is
 /// generated from it.
 #[must_use]
 pub fn metrics_sample() -> String {
@@ -129,13 +133,18 @@ pub fn metrics_sample() -> String {
 ///
 /// # Errors
 /// Fails if an address is in use, a certificate cannot be loaded or the TURN settings are invalid.
-pub async fn run(config: DeskConfig, stop: impl Future<Output = ()> + Send) -> anyhow::Result<()> {
-    run_until(config, Box::pin(stop)).await
+pub async fn run(
+    config: DeskConfig,
+    manual: Manual,
+    stop: impl Future<Output = ()> + Send,
+) -> anyhow::Result<()> {
+    run_until(config, manual, Box::pin(stop)).await
 }
 
 #[async_macros::boxed]
 async fn run_until(
     config: DeskConfig,
+    manual: Manual,
     stop: futures::future::BoxFuture<'_, ()>,
 ) -> anyhow::Result<()> {
     let tls = ReloadingTlsAcceptor::load(&config)?;
@@ -143,6 +152,7 @@ async fn run_until(
     let descriptors = ProtoDescriptors::new()?;
     let desk = Arc::new(WebServerState {
         assets: StaticAssets::new(&config.phones, config.visitor.is_some())?,
+        manual,
         chat: web_chat::WebChat::new(&config)?,
         live: LiveUpdates::new(&descriptors)?,
         descriptors,

@@ -287,7 +287,7 @@ mod tests {
     #[test]
     fn every_limit_is_in_the_manual() {
         let text = DeskMetrics::new("d1").text();
-        let limits = include_str!("../../../docs/limits.md");
+        let limits = include_str!("../../../docs/reference/limits.md");
         let (_, limits) = limits.split_once("## Desk").expect("limits.md has a Desk section");
         for limit in ClientLimitKind::ALL {
             let label = format!("limit=\"{}\"", limit.name());

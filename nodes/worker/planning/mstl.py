@@ -1,4 +1,4 @@
-"""Prints MSTL's forecasts of daily calls, with which a slow test compares ours (docs/forecasts.md).
+"""Prints MSTL's forecasts of daily calls, with which a slow test compares ours (docs/guides/analysts/forecasts.md).
 
 Usage: python3 mstl.py calls.csv > mstl.csv
 

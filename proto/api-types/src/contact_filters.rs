@@ -1,4 +1,4 @@
-//! The values of the fields `result` and `figure` of the contact search. docs/statistics.md defines
+//! The values of the fields `result` and `figure` of the contact search. docs/concepts/statistics.md defines
 //! them.
 
 /// Declares an enum whose values have names in the API and in the database.

@@ -1,4 +1,4 @@
-//! The limits of the message store. A channel may accept less. `docs/limits.md` lists them.
+//! The limits of the message store. A channel may accept less. `docs/reference/limits.md` lists them.
 
 /// The longest text of a message, unless it is an e-mail.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;

@@ -1,5 +1,5 @@
 //! Makes the comments in the `.proto` files available at run time, for generating
-//! `docs/configuration-reference.md`, `docs/records.md` and the OpenAPI document.
+//! `docs/reference/configuration-reference.md`, `docs/reference/records.md` and the OpenAPI document.
 
 /// The encoded `FileDescriptorSet` of all `.proto` files with their comments. It is several times
 /// as large as [`crate::DESCRIPTORS`].

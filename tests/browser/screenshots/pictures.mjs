@@ -103,7 +103,7 @@ export const PICTURES = {
     'campaign': picture('admin', '#campaigns/renewals'),
     'list-import': picture('admin', '#campaigns/renewals', async (page) => {
       await press(page, 'Import contacts');
-      const example = /```csv\n([^`]*)/.exec(await readFile(new URL('../../../docs/list-imports.md', import.meta.url), 'utf8'))?.[1] ?? '';
+      const example = /```csv\n([^`]*)/.exec(await readFile(new URL('../../../docs/guides/campaigns/list-imports.md', import.meta.url), 'utf8'))?.[1] ?? '';
       await page.locator('[type="file"]').setInputFiles({ name: 'renewals.csv', mimeType: 'text/csv', buffer: Buffer.from(example) });
       await page.getByRole('dialog').getByRole('combobox', { name: /Reach/ }).selectOption({ label: 'Phone number' });
     }),

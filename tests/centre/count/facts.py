@@ -1,4 +1,4 @@
-"""The two facts of docs/statistics.md, and the settings in ../config that they depend on."""
+"""The two facts of docs/concepts/statistics.md, and the settings in ../config that they depend on."""
 
 from dataclasses import dataclass, field
 

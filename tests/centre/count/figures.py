@@ -1,4 +1,4 @@
-"""Adds up visits and work, and applies the formulas of docs/statistics.md."""
+"""Adds up visits and work, and applies the formulas of docs/concepts/statistics.md."""
 
 from collections.abc import Mapping, Sequence
 

@@ -200,7 +200,7 @@ fn remove_gateway(installation: &mut Installation, fault: Fault) -> anyhow::Resu
     Ok(format!("{id} had {legs} legs, and ended with {status}"))
 }
 
-/// Follows `docs/upgrade.md`, because a gateway of release 0.1.0 cannot take over the SBC's calls, and
+/// Follows `docs/guides/sres/upgrade.md`, because a gateway of release 0.1.0 cannot take over the SBC's calls, and
 /// plays music over those that it hands over.
 fn empty_gateway(installation: &Installation, id: &str) -> anyhow::Result<()> {
     installation::set_gateway_enabled(id, &installation.transport, false)?;

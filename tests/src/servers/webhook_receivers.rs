@@ -19,7 +19,7 @@ use crate::{
 /// A received event: the value of its `webhook-id` header, and its body.
 pub type ReceivedEvent = (String, Value);
 
-/// The receiver from `docs/webhooks.md`, which verifies signatures with PyPI's `standardwebhooks`.
+/// The receiver from `docs/guides/integrators/webhooks.md`, which verifies signatures with PyPI's `standardwebhooks`.
 #[derive(Debug)]
 pub struct DocumentedReceiver {
     child: Child,
@@ -34,7 +34,7 @@ impl DocumentedReceiver {
         let tests = Path::new(env!("CARGO_MANIFEST_DIR"));
         let [script, key_file, output] =
             ["py", "key", "out"].map(|suffix| folder.join(format!("receiver-{port}.{suffix}")));
-        let page = fs::read_to_string(tests.join("../docs/webhooks.md"))?;
+        let page = fs::read_to_string(tests.join("../docs/guides/integrators/webhooks.md"))?;
         fs::write(&script, first_block(&page, "python")?)?;
         fs::write(&key_file, format!("{key}\n"))?;
         let mut python = Command::new(tests.join("python.sh"));

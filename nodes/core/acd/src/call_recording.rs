@@ -1,5 +1,5 @@
 //! Decides which calls are recorded, and reports the start and the end of each recording.
-//! `docs/recording.md` states the rules for users.
+//! `docs/guides/managers/recording.md` states the rules for users.
 //!
 //! The code that routes and transfers calls knows nothing about recordings. After each command,
 //! [`update_recordings`] compares the state of each changed call with the open entries of

@@ -11,7 +11,7 @@
 //! supervisors, `presence.rs` what is known about their browsers, and `timeouts.rs` the deadlines. All
 //! of them change a state through `transitions.rs`, and `contact_history.rs` counts the period that
 //! ends. `flows.rs` keeps a new conversation out of the queues while its flow runs, and `queue_rules.rs`
-//! applies entry and overflow rules. `docs/conversations.md` has the rules.
+//! applies entry and overflow rules. `docs/guides/channels/conversations.md` has the rules.
 
 mod contact_history;
 mod conversation_checks;

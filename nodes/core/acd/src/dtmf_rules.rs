@@ -1,4 +1,4 @@
-//! The rules for DTMF input, as pure functions. "DTMF input" in `docs/ivr.md` states the same rules
+//! The rules for DTMF input, as pure functions. "DTMF input" in `docs/reference/ivr.md` states the same rules
 //! for users. They apply from [`Feature::DtmfRules`](cluster_version::Feature::DtmfRules).
 //!
 //! 1. **Entries.** Digits, an extension or a score end at their maximum length, at `#`, or after

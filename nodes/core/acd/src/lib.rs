@@ -37,7 +37,7 @@
 //!
 //! # Routing
 //! The [`router`] crate owns the agents, the queues and the waiting lists, and decides who gets which
-//! call. Its documentation has the routing order, and `docs/routing.md` has examples. This crate is
+//! call. Its documentation has the routing order, and `docs/concepts/routing.md` has examples. This crate is
 //! its client for voice: `waiting_calls` hands it calls, `agents` reports what agents and their phones
 //! do, and `queues` rings the agents whom it chooses. `conversations` is its client for chat, SMS and
 //! e-mail.

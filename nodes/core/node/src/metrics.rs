@@ -512,7 +512,7 @@ impl NodeMetrics {
     }
 }
 
-/// Returns OpenMetrics text with at least one series of every metric. `docs/metrics.md` is
+/// Returns OpenMetrics text with at least one series of every metric. `docs/reference/metrics.md` is
 /// generated from it.
 #[must_use]
 pub fn metrics_sample() -> String {

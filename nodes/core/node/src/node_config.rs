@@ -1,4 +1,4 @@
-//! The node's command-line flags, with their help texts and defaults. `docs/processes.md` is
+//! The node's command-line flags, with their help texts and defaults. `docs/reference/processes.md` is
 //! generated from them.
 
 use std::{net::SocketAddr, num::ParseIntError, path::PathBuf};

@@ -1,5 +1,5 @@
 //! Counts the requests and messages that were refused or dropped at each resource limit (see
-//! `docs/limits.md`). The limits are enforced elsewhere.
+//! `docs/reference/limits.md`). The limits are enforced elsewhere.
 
 use std::sync::LazyLock;
 
@@ -195,16 +195,19 @@ mod tests {
     #[test]
     fn every_limit_is_exported_and_documented() {
         let (text, table) =
-            (NodeMetrics::default().text(), include_str!("../../../../docs/limits.md"));
+            (NodeMetrics::default().text(), include_str!("../../../../docs/reference/limits.md"));
         for limit in ResourceLimit::ALL {
             let label = format!("limit=\"{}\"", limit.name());
             assert!(
                 text.contains(&format!("cordboard_node_limit_reached_total{{{label}}}")),
                 "{label}: {text}"
             );
-            assert!(table.contains(&label), "{label} is not in docs/limits.md");
+            assert!(table.contains(&label), "{label} is not in docs/reference/limits.md");
         }
         let named = table.matches("limit=\"").count() - 1;
-        assert!(named >= ResourceLimit::ALL.len(), "docs/limits.md lists only {named} limits");
+        assert!(
+            named >= ResourceLimit::ALL.len(),
+            "docs/reference/limits.md lists only {named} limits"
+        );
     }
 }

@@ -1,4 +1,4 @@
-// The choice of an API token's scopes, and their names in the list of tokens. docs/api-tokens.md describes the scopes.
+// The choice of an API token's scopes, and their names in the list of tokens. docs/guides/integrators/api-tokens.md describes the scopes.
 import type { VNode } from 'preact';
 import { hasExpressions } from '../api/cluster-version.ts';
 import { defineMessages, labelOf } from '../i18n.ts';

@@ -1,4 +1,4 @@
-// The chat widget, which a website adds with one script tag. docs/web-chat.md describes the tag's attributes and `window.CordboardChat`.
+// The chat widget, which a website adds with one script tag. docs/guides/channels/web-chat.md describes the tag's attributes and `window.CordboardChat`.
 import type { ChatWidgetSettings } from '../api/types.ts';
 import { ChatError, backOff, request } from './chat-api.ts';
 import { createChatWindow, type ChatWindow } from './chat-window.ts';

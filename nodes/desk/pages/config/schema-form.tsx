@@ -25,7 +25,7 @@ const QUEUE_CHANNELS: Record<string, string[]> = {
 const KINDS_WITH_OWN_QUEUES = ['Agent', 'Team', 'RoutingProfile', 'Report', 'SamplingRule', 'Campaign', 'SavedReply'];
 
 interface SchemaFieldsProps<Mapping extends ConfigMapping> {
-  /** A kind, such as `Queue`, or a nested mapping by its anchor in docs/configuration-reference.md, such as `ask-step` or `common-fields`. */
+  /** A kind, such as `Queue`, or a nested mapping by its anchor in docs/reference/configuration-reference.md, such as `ask-step` or `common-fields`. */
   section: string;
   /** The mapping. Keys that the form does not show are kept. */
   value: Mapping;

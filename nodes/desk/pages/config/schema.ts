@@ -1,4 +1,4 @@
-// The definition of every configuration field. `schema.json` is generated together with docs/configuration-reference.md.
+// The definition of every configuration field. `schema.json` is generated together with docs/reference/configuration-reference.md.
 import generated from './schema.json' with { type: 'json' };
 import { asText, isMapping, type ConfigMapping, type ConfigValue } from './values.ts';
 

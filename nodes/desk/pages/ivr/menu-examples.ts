@@ -4,7 +4,7 @@ import { asList, asText } from '../config/values.ts';
 import { withField, withIntentSetting } from './flow-edits.ts';
 import { OUT_OF_SCOPE, acceptsSpeech, phrasesOf, spokenIntents, valueOf, type Step } from './flow-model.ts';
 
-/** The limits of a menu's examples in docs/limits.md. */
+/** The limits of a menu's examples in docs/reference/limits.md. */
 export interface ExampleLimits {
   characters: number;
   perIntent: number;

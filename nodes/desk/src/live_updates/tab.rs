@@ -1,4 +1,4 @@
-//! Serves one tab that receives only what it shows. `docs/http-api.md` describes its messages.
+//! Serves one tab that receives only what it shows. `docs/guides/integrators/http-api.md` describes its messages.
 
 use std::{pin::pin, sync::Arc, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Limits what anonymous chat visitors may use, per IP address and per tenant. `docs/limits.md` lists
+//! Limits what anonymous chat visitors may use, per IP address and per tenant. `docs/reference/limits.md` lists
 //! the limits.
 
 use std::{

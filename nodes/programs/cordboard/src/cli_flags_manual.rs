@@ -1,4 +1,4 @@
-//! Checks that `docs/processes.md` lists the flags of the binary.
+//! Checks that `docs/reference/processes.md` lists the flags of the binary.
 //! `UPDATE_GOLDEN=1 cargo test -p cordboard manual` regenerates its tables.
 
 use std::{fmt::Write as _, fs, path::Path};
@@ -7,7 +7,7 @@ use clap::{Arg, CommandFactory as _, Parser as _};
 
 use crate::cli_args::{Args, CordboardCommand};
 
-const PAGE: &str = "../../../docs/processes.md";
+const PAGE: &str = "../../../docs/reference/processes.md";
 const HEAD: &str = "| Flag | Environment variable | Default | Description |\n|---|---|---|---|\n";
 
 fn row(flag: &Arg) -> String {
@@ -40,7 +40,7 @@ fn table(role: &str) -> String {
 #[test]
 fn processes_page_is_up_to_date() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(PAGE);
-    let page = fs::read_to_string(&path).expect("docs/processes.md is readable");
+    let page = fs::read_to_string(&path).expect("docs/reference/processes.md is readable");
     let mut wanted = page.clone();
     for role in ["node", "gateway", "desk", "worker"] {
         let section = wanted
@@ -57,7 +57,7 @@ fn processes_page_is_up_to_date() {
     } else {
         assert!(
             page == wanted,
-            "docs/processes.md is out of date; run this test with UPDATE_GOLDEN=1"
+            "docs/reference/processes.md is out of date; run this test with UPDATE_GOLDEN=1"
         );
     }
 }

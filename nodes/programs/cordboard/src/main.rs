@@ -88,7 +88,7 @@ fn main() -> ExitCode {
             run_async(config.threads, || {
                 let spans =
                     SpanExport::start(ServiceInstance::desk(&config.id), config.otlp.as_deref());
-                then_finish(spans, desk::run(*config, stop_signal()))
+                then_finish(spans, desk::run(*config, manual::serve, stop_signal()))
             })
         }
         CordboardCommand::Worker(config) => {

@@ -1,4 +1,4 @@
-//! Generates `docs/metrics.md` from the metric descriptions, and checks that the page is up to
+//! Generates `docs/reference/metrics.md` from the metric descriptions, and checks that the page is up to
 //! date. `UPDATE_GOLDEN=1 cargo test -p cordboard metrics_page` rewrites the page.
 
 use std::{
@@ -8,7 +8,7 @@ use std::{
     path::Path,
 };
 
-const PAGE: &str = "../../../docs/metrics.md";
+const PAGE: &str = "../../../docs/reference/metrics.md";
 
 const INTRODUCTION: &str = "\
 # Metrics reference
@@ -16,11 +16,11 @@ const INTRODUCTION: &str = "\
 This page is generated: run `UPDATE_GOLDEN=1 cargo test -p cordboard metrics_page` to update it.
 
 Each process serves Prometheus metrics in the OpenMetrics format at `/metrics` on its `--http` address.
-See [monitoring](monitoring.md) for scraping and dashboards, [alerts](alerts.md) for the alert rules, and
+See [monitoring](../guides/sres/monitoring.md) for scraping and dashboards, [alerts](../alerts.md) for the alert rules, and
 [limits](limits.md) for the limits that the metrics refer to.
 ";
 
-/// Metric labels whose values `docs/metrics.md` does not list, because they differ between
+/// Metric labels whose values `docs/reference/metrics.md` does not list, because they differ between
 /// deployments.
 const OPEN_LABELS: [&str; 11] = [
     "id",
@@ -173,7 +173,7 @@ fn metrics_page_is_up_to_date() {
         let found = fs::read_to_string(&path).expect("the page exists");
         assert!(
             found == wanted,
-            "docs/metrics.md is out of date; run this test with UPDATE_GOLDEN=1"
+            "docs/reference/metrics.md is out of date; run this test with UPDATE_GOLDEN=1"
         );
     }
 }

@@ -6,7 +6,7 @@ use tonic::{Code, Status};
 
 use crate::terminal_text::{sanitize, sanitize_lines};
 
-/// The exit codes, as `cordctl --help` and `docs/cordctl.md` list them.
+/// The exit codes, as `cordctl --help` and `docs/reference/cordctl.md` list them.
 pub const EXIT_CODES: &str = "\
 Exit codes:
   0  Success.

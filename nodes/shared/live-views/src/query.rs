@@ -1,4 +1,4 @@
-//! Checks the views that a browser asks for against the limits in `docs/limits.md`.
+//! Checks the views that a browser asks for against the limits in `docs/reference/limits.md`.
 
 use api_types::v1::{ViewColumn, ViewQuery, ViewTable};
 use prost::Message as _;

@@ -1,4 +1,4 @@
-//! Reads history files for forecasts, and shift files. `docs/planning-files.md` describes both.
+//! Reads history files for forecasts, and shift files. `docs/reference/planning-files.md` describes both.
 //!
 //! This module only normalises how values are written. The server resolves time zones, agents,
 //! duplicates and overlaps, because REST clients need the same checks.

@@ -1,5 +1,5 @@
 -- The public schema. Later migrations may add views and append columns, but must not change or remove any.
--- The comments below generate the tables in docs/history-schema.md.
+-- The comments below generate the tables in docs/reference/history-schema.md.
 
 -- One row per ended call.
 CREATE VIEW contacts WITH (security_invoker) AS SELECT

@@ -1,4 +1,4 @@
--- The views that include chat, SMS and e-mail. The comments below generate the tables in docs/history-schema.md, which
+-- The views that include chat, SMS and e-mail. The comments below generate the tables in docs/reference/history-schema.md, which
 -- leave out a line with several columns.
 
 -- One row per ended contact of any channel. In chat, SMS and e-mail, a contact lasts from the opening of a conversation to its closing. The view has the columns of [`contacts`](#contacts), and these. Added in cluster version 15.

@@ -1,5 +1,5 @@
 -- The new views, and those of 0001_views.sql that get more columns. Replacing a view keeps its grants in PostgreSQL.
--- The comments below generate the tables in docs/history-schema.md.
+-- The comments below generate the tables in docs/reference/history-schema.md.
 
 -- One row per ended call.
 CREATE OR REPLACE VIEW contacts WITH (security_invoker) AS SELECT
@@ -29,10 +29,10 @@ CREATE OR REPLACE VIEW contacts WITH (security_invoker) AS SELECT
     variables, -- The IVR variables as a JSON object in text form. Secret values are masked.
     disposition, -- The latest disposition.
     recording_missed_reason, -- `never-policy`, `consent-refused` or `stopped` if an `always` or `mandatory` policy was not met. Added in cluster version 15.
-    result -- Where the call ended up, such as `answered`, `abandoned`, `voicemail` or `ended-in-ivr`. See [the results](statistics.md#the-result-of-a-call). Added in cluster version 15.
+    result -- Where the call ended up, such as `answered`, `abandoned`, `voicemail` or `ended-in-ivr`. See [the results](../concepts/statistics.md#the-result-of-a-call). Added in cluster version 15.
 FROM stored_contacts WHERE channel IS NULL;
 
--- One row per visit of a call to a queue, which is the unit of the [queue figures](statistics.md). Added in cluster version 15.
+-- One row per visit of a call to a queue, which is the unit of the [queue figures](../concepts/statistics.md). Added in cluster version 15.
 CREATE VIEW queue_visits WITH (security_invoker) AS SELECT
     contact_id, -- The contact.
     call_id, -- The call ID.
@@ -49,12 +49,12 @@ CREATE VIEW queue_visits WITH (security_invoker) AS SELECT
     agent, -- The agent who answered.
     within_threshold, -- True if the call was answered within the service level threshold.
     short_abandon, -- True if the call was a short abandon.
-    announced_wait_ms, -- The first [estimated wait time](wait-estimates.md) that was announced to the caller, or NULL if none was.
+    announced_wait_ms, -- The first [estimated wait time](../concepts/wait-estimates.md) that was announced to the caller, or NULL if none was.
     duration_ms - announced_after_ms AS
     wait_after_announcement_ms -- The time from that announcement to `ended_at`.
 FROM stored_segments WHERE kind = 'queue' AND channel IS NULL;
 
--- One row per inbound call that is a first contact or a repeat call, from which [FCR](statistics.md#first-contact-resolution-fcr) is computed. Added in cluster version 15.
+-- One row per inbound call that is a first contact or a repeat call, from which [FCR](../concepts/statistics.md#first-contact-resolution-fcr) is computed. Added in cluster version 15.
 CREATE VIEW contact_series WITH (security_invoker) AS SELECT
     contact_id, -- The contact.
     tenant, -- The tenant.

@@ -28,11 +28,11 @@ CREATE OR REPLACE VIEW contacts WITH (security_invoker) AS SELECT
     variables, -- The IVR variables as a JSON object in text form. Secret values are masked.
     disposition, -- The latest disposition.
     recording_missed_reason, -- `never-policy`, `consent-refused` or `stopped` if an `always` or `mandatory` policy was not met. Added in cluster version 15.
-    result, -- Where the call ended up, such as `answered`, `abandoned`, `voicemail` or `ended-in-ivr`. See [the results](statistics.md#the-result-of-a-call). Added in cluster version 15.
-    drop_cause -- The [fault](call-quality.md#dropped-calls) that cut off the caller or the party that the caller was talking to, or NULL. Added in cluster version 16.
+    result, -- Where the call ended up, such as `answered`, `abandoned`, `voicemail` or `ended-in-ivr`. See [the results](../concepts/statistics.md#the-result-of-a-call). Added in cluster version 15.
+    drop_cause -- The [fault](../guides/analysts/call-quality.md#dropped-calls) that cut off the caller or the party that the caller was talking to, or NULL. Added in cluster version 16.
 FROM stored_contacts WHERE channel IS NULL;
 
--- One row per leg of a call, except for phones that rang until another one answered or the caller left. See [call quality](call-quality.md). Added in cluster version 16.
+-- One row per leg of a call, except for phones that rang until another one answered or the caller left. See [call quality](../guides/analysts/call-quality.md). Added in cluster version 16.
 CREATE VIEW call_legs WITH (security_invoker) AS SELECT
     call_id, -- The call.
     tenant, -- The tenant.

@@ -18,5 +18,5 @@ CREATE OR REPLACE VIEW campaign_attempts WITH (security_invoker) AS SELECT
     ended_at, -- When the attempt ended.
     sip_status, -- The SIP status of a call that was not answered.
     answers, -- The IVR variables as a JSON object in text form.
-    caller_id -- The [caller ID](campaign-regulations.md#call-records) with which the call was placed. Added in cluster version 16, and NULL for earlier rows.
+    caller_id -- The [caller ID](../guides/campaigns/campaign-compliance.md#call-records) with which the call was placed. Added in cluster version 16, and NULL for earlier rows.
 FROM stored_campaign_attempts;

@@ -1,6 +1,6 @@
 -- The views with the two facts behind the figures. The rules of 0001_views.sql apply.
 
--- One row per [visit to a queue](statistics.md#visits), in every channel. Added in cluster version 16, and empty for earlier contacts.
+-- One row per [visit to a queue](../concepts/statistics.md#visits), in every channel. Added in cluster version 16, and empty for earlier contacts.
 CREATE VIEW visits WITH (security_invoker) AS SELECT
     contact_id, -- The contact.
     call_id, -- The call ID.
@@ -20,7 +20,7 @@ CREATE VIEW visits WITH (security_invoker) AS SELECT
     callback_wait_ms -- For a callback that reached an agent, the time from its request, or from its scheduled time, until then.
 FROM stored_segments WHERE kind = 'queue' AND visit_outcome <> 'continued';
 
--- One row per [piece of an agent's work](statistics.md#work), in every channel. Added in cluster version 16, and empty for earlier contacts.
+-- One row per [piece of an agent's work](../concepts/statistics.md#work), in every channel. Added in cluster version 16, and empty for earlier contacts.
 CREATE VIEW agent_work WITH (security_invoker) AS SELECT
     contact_id, -- The contact.
     tenant, -- The tenant.

@@ -1,6 +1,6 @@
 //! Parses the value of `--database`: a SQLite file, or a PostgreSQL connection string as in libpq.
 //!
-//! `docs/database-connection.md` lists the parameters, and where they differ from libpq. An error
+//! `docs/guides/storage/history.md` lists the parameters, and where they differ from libpq. An error
 //! never quotes the input, because a mistyped URL can have its password in any part.
 
 mod connection_string;

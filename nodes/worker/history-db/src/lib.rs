@@ -2,7 +2,7 @@
 //!
 //! [`Database`] is one interface over both engines. Statements are portable SQL with `$1`
 //! parameters, and their values and results are [`Value`]s. The SQL files in `migrations` define
-//! the schema, which `docs/history-schema.md` documents.
+//! the schema, which `docs/reference/history-schema.md` documents.
 //!
 //! [`Database::store`] writes each record exactly once: a batch commits together with its shard's
 //! cursor, and every row has a natural key, so a record that arrives again under another cursor

@@ -1,4 +1,4 @@
-//! The worker's command-line flags. `docs/processes.md` is generated from them.
+//! The worker's command-line flags. `docs/reference/processes.md` is generated from them.
 
 use std::net::SocketAddr;
 

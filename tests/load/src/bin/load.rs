@@ -1,4 +1,4 @@
-//! Implements `make load`, the benchmark that produces the figures in docs/performance.md. It runs
+//! Implements `make load`, the benchmark that produces the figures in docs/reference/performance.md. It runs
 //! the Cordboard binaries found next to this executable, on loopback only, with limits on calls and
 //! time. It prints a table and one line of JSON, and a missed target does not make it fail.
 

@@ -54,7 +54,7 @@ fn check_heard(
 
 /// Applies the manual's example, with these changes.
 fn apply_example(fixture: &CallFixture, changes: &[(&str, &str)]) -> anyhow::Result<()> {
-    let guide = include_str!("../../../../docs/answering-calls.md");
+    let guide = include_str!("../../../../docs/guides/telephony/connect-phones.md");
     let example = guide.split("```yaml\n").nth(1).and_then(|it| it.split("```").next());
     let mut example = example.context("the guide has an example")?.to_owned();
     for (from, to) in [("text: Billing", "file: whisper.wav")].iter().chain(changes) {

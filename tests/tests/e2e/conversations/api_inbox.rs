@@ -25,8 +25,9 @@ const POST: &str = "POST /api/v1/inboxes/messenger/messages";
 
 #[test]
 fn guide_and_its_connector_work() -> anyhow::Result<()> {
-    let page =
-        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/api-inbox.md"))?;
+    let page = fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/integrators/api-inbox.md"),
+    )?;
     let binary = binary("cordboard")?;
     let mut shell =
         DocCommandShell::open(binary.parent().context("the binary has no parent")?, &[])?;

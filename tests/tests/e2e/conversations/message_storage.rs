@@ -48,7 +48,7 @@ fn new_cluster_queues_the_open_conversations_and_expires_the_closed() -> anyhow:
     let is_stored = || count("conversation_states WHERE state = 'closed'") == Some(1);
     wait_for("the closing is stored", || is_stored().then_some(()))?;
 
-    // These are the searches in docs/message-storage.md.
+    // These are the searches in docs/guides/storage/message-storage.md.
     for search in [
         &["search", "\"wrong size\" -refund", "--inbox", "website"][..],
         &["search", "--customer", "ada@example.com"],

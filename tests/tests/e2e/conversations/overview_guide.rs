@@ -1,4 +1,4 @@
-//! Runs the example of docs/conversations.md, and tests `cordctl call explain` and the deletion of a
+//! Runs the example of docs/guides/channels/conversations.md, and tests `cordctl call explain` and the deletion of a
 //! queue with conversations.
 
 use std::fs;
@@ -10,7 +10,8 @@ use tests::{
     processes::cluster_client::ClusterClient,
 };
 
-const GUIDE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/conversations.md");
+const GUIDE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guides/channels/conversations.md");
 
 const TWO_QUEUES: &str = "
 kind: Queue

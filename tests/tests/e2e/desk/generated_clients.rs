@@ -112,7 +112,7 @@ fn the_crm_guide_works_with_generated_clients() -> anyhow::Result<()> {
     let mut cluster = DevCluster::start_on(ports, DevClusterOptions::one_node(&config))?;
     let desk = format!("http://{}", cluster.desk()?);
 
-    let page = fs::read_to_string(in_repository("docs/crm.md"))?;
+    let page = fs::read_to_string(in_repository("docs/tutorials/crm.md"))?;
     let programs = binary("cordctl")?;
     let mut shell =
         DocCommandShell::open_on_loopback(programs.parent().context("cordctl has no folder")?)?;

@@ -1,5 +1,5 @@
 //! Kills or pauses a gateway in each call state, and checks whether the call survives and how long
-//! the audio gap is. docs/high-availability.md describes the expected results. With `--nocapture`,
+//! the audio gap is. docs/concepts/high-availability.md describes the expected results. With `--nocapture`,
 //! the tests print their measurements.
 
 use std::{

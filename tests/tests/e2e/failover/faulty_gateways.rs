@@ -1,5 +1,5 @@
 //! Tests gateways that are faulty but alive. The fault is on `g1`, which would otherwise be the first
-//! choice for new calls. The outcomes are listed in `docs/high-availability.md`.
+//! choice for new calls. The outcomes are listed in `docs/concepts/high-availability.md`.
 
 mod clocks;
 mod handover;

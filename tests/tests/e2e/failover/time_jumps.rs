@@ -1,4 +1,4 @@
-//! Follows docs/clocks.md after the only node has started with a clock that is far ahead.
+//! Follows docs/guides/sres/runbooks.md after the only node has started with a clock that is far ahead.
 
 use std::sync::Arc;
 

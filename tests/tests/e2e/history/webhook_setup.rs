@@ -1,4 +1,4 @@
-//! Sets up a webhook by REST as `docs/webhooks.md` describes, and tests its `Authorization` header
+//! Sets up a webhook by REST as `docs/guides/integrators/webhooks.md` describes, and tests its `Authorization` header
 //! and its queue filter.
 
 use std::{fs, net::SocketAddr, path::Path, sync::Arc, thread};
@@ -85,7 +85,7 @@ fn webhook_is_set_up_by_rest_and_sends_its_header_only_to_its_host() -> anyhow::
 
 /// Runs the manual's commands, and returns the signing key that they generate.
 fn follow_manual(api: &Client, endpoint: &ManualEndpoint) -> anyhow::Result<String> {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/webhooks.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/integrators/webhooks.md");
     let page = fs::read_to_string(page)?.replace("https://crm.example.com/", &endpoint.url);
     let page = page.replace("https://crm.example.com", endpoint.url.trim_end_matches('/'));
     let programs = binary("cordboard")?;

@@ -1,4 +1,4 @@
-//! Tests webhooks with the document and the receiver from `docs/webhooks.md`: signatures, two
+//! Tests webhooks with the document and the receiver from `docs/guides/integrators/webhooks.md`: signatures, two
 //! tenants, a dead endpoint, and the loss of the worker and of the leader during a delivery.
 
 use std::{fs, path::Path, sync::Arc, time::Duration};
@@ -75,8 +75,9 @@ fn signed_events_arrive_in_order_despite_failures() -> anyhow::Result<()> {
     let (caller, rtp) = (TestCaller::open(&ports)?, RtpPeer::new(ports.socket()?)?);
     let anna =
         SipTestPhone::new(ports.socket()?, rtp.address, &[G711Law::Mu], CallAnswerPolicy::Answer)?;
-    let page =
-        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/webhooks.md"))?;
+    let page = fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/integrators/webhooks.md"),
+    )?;
     let example = first_block(&page, "yaml")?;
     let webhook = |url: &str, fields: &str| {
         let example = example.replace("https://crm.example.com/hooks/calls", url);

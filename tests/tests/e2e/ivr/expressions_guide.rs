@@ -5,7 +5,7 @@ use tests::processes::test_tenant::TestTenant;
 
 use super::slots_guide::between;
 
-const GUIDE: &str = include_str!("../../../../docs/expressions.md");
+const GUIDE: &str = include_str!("../../../../docs/reference/expressions.md");
 
 #[test]
 fn guides_calls_reach_the_listed_queues() -> anyhow::Result<()> {

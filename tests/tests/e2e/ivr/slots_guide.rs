@@ -3,7 +3,7 @@
 use anyhow::{Context as _, ensure};
 use tests::processes::test_tenant::TestTenant;
 
-const GUIDE: &str = include_str!("../../../../docs/speech-slots.md");
+const GUIDE: &str = include_str!("../../../../docs/guides/ivr/speech-slots.md");
 
 #[test]
 fn guides_caller_confirms_the_listed_values() -> anyhow::Result<()> {

@@ -14,7 +14,7 @@ use tests::{
     servers::stt_server::{SttReply, SttServer},
 };
 
-const GUIDE: &str = include_str!("../../../../docs/speech-intents.md");
+const GUIDE: &str = include_str!("../../../../docs/guides/ivr/speech-intents.md");
 const QUESTION_HZ: u32 = 700;
 const YES_OR_NO_HZ: u32 = 1_100;
 const BILLING_HZ: u32 = 1_500;

@@ -1,4 +1,4 @@
-//! Follows `docs/disaster-recovery.md` word for word. The test backs up a site under load at different
+//! Follows `docs/guides/sres/backup.md` word for word. The test backs up a site under load at different
 //! times, destroys it, and provides stand-ins for `ssh` and systemd.
 
 mod rehearsal;

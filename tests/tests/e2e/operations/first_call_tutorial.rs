@@ -1,5 +1,5 @@
-//! Follows docs/first-call.md with two baresip softphones, then applies the first example of
-//! docs/ivr.md.
+//! Follows docs/tutorials/first-call.md with two baresip softphones, then applies the first example of
+//! docs/reference/ivr.md.
 
 use std::{fs, path::Path};
 
@@ -12,8 +12,8 @@ use tests::{
     },
 };
 
-/// Commands that apply and try out the first example of docs/ivr.md, on the cluster that
-/// docs/first-call.md has set up.
+/// Commands that apply and try out the first example of docs/reference/ivr.md, on the cluster that
+/// docs/tutorials/first-call.md has set up.
 const IVR_COMMANDS: &str = "```console
 $ cordctl apply -f ivr.yaml
 $ cordctl flow try main-menu --dtmf 1

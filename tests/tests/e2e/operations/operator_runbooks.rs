@@ -1,4 +1,4 @@
-//! Tests `docs/runbooks.md`, `docs/upgrade.md` and `docs/backup.md` by running their example
+//! Tests `docs/guides/sres/runbooks.md`, `docs/guides/sres/upgrade.md` and `docs/guides/sres/backup.md` by running their example
 //! commands against a real cluster and checking the output. The test causes the failures that the
 //! runbooks deal with, and provides stand-ins for `ssh` and systemd.
 
@@ -10,7 +10,7 @@ use tests::processes::{
     doc_command_runner::{DocCommandShell, DocumentedCommand, steps},
 };
 
-/// The IP addresses of the example machines in `docs/runbooks.md`. The test assigns all of them to
+/// The IP addresses of the example machines in `docs/guides/sres/runbooks.md`. The test assigns all of them to
 /// its own network namespace.
 const ADDRESSES: [&str; 8] = [
     "10.0.0.1",

@@ -1,4 +1,4 @@
-//! Downloads a recording as WAV and through links, as `docs/recording-links.md` describes.
+//! Downloads a recording as WAV and through links, as `docs/guides/integrators/contact-reports.md` describes.
 
 use std::{fs, net::SocketAddr, path::Path};
 
@@ -85,7 +85,8 @@ fn recording_is_served_as_wav_and_by_links_until_they_end() -> anyhow::Result<()
 
 /// Runs the manual's commands, checks their WAV file with sox, and returns it.
 fn follow_manual(desk: SocketAddr, token: &str, recording: &Value) -> anyhow::Result<Vec<u8>> {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/recording-links.md");
+    let page =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/integrators/contact-reports.md");
     let programs = binary("cordboard")?;
     let mut shell = DocCommandShell::open_on_loopback(programs.parent().context("no folder")?)?;
     let call = &recording["call_id"];

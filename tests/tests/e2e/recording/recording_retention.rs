@@ -1,4 +1,4 @@
-//! Follows docs/recording-retention.md with recorded calls, while the cluster's clock moves through
+//! Follows docs/guides/compliance/recording-retention.md with recorded calls, while the cluster's clock moves through
 //! the grace period and the minimum retention period.
 
 use std::{fs, sync::Arc};
@@ -111,7 +111,7 @@ fn check_minimum_retention(cluster: &DevCluster, recording: &str) -> anyhow::Res
 }
 
 fn run_hold_commands_of_the_manual(cluster: &DevCluster, recording: &str) -> anyhow::Result<()> {
-    let manual = include_str!("../../../../docs/recording-retention.md");
+    let manual = include_str!("../../../../docs/guides/compliance/recording-retention.md");
     let mut hold = String::new();
     for line in manual.lines().filter_map(|line| line.strip_prefix("cordctl ")) {
         let line = line.replace("ID", recording).replace("HOLD", &hold);

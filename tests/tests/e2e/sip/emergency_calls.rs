@@ -13,7 +13,7 @@ use tests::{
     servers::third_party_servers::SmtpTestServer,
 };
 
-const MANUAL: &str = include_str!("../../../../docs/emergency-calls.md");
+const MANUAL: &str = include_str!("../../../../docs/guides/telephony/emergency-calls.md");
 const CALLBACK_NUMBER: &str = "+13125550199";
 
 struct Centre {

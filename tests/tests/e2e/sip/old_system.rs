@@ -11,7 +11,7 @@ use tests::{
     port_reservation::ReservedPortRange,
 };
 
-const GUIDE: &str = include_str!("../../../../docs/migration.md");
+const GUIDE: &str = include_str!("../../../../docs/guides/telephony/migration.md");
 const ACCOUNT: &str = "User-to-User: 04414343542d34373131;encoding=hex\r\nX-Unlisted: 7\r\n";
 const OVERFLOW: &str = "
 --- { kind: Number, name: '5008', route: { queue: shut } }

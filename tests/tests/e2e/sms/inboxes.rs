@@ -1,4 +1,4 @@
-//! Tests two-way SMS with the documents from `docs/sms-inbox.md`, against a third-party SMSC.
+//! Tests two-way SMS with the documents from `docs/guides/channels/sms.md`, against a third-party SMSC.
 
 use std::{fs, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Tests SMS with the documents from `docs/sms.md`, against a third-party SMSC and an HTTP provider.
+//! Tests SMS with the documents from `docs/guides/channels/sms.md`, against a third-party SMSC and an HTTP provider.
 
 mod database_outages;
 mod faulty_dependencies;

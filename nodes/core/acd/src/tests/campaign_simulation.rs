@@ -27,7 +27,7 @@ fn simulate(mode: CampaignMode, agents: usize, duration_ms: u64, seed: u64) -> S
     centre
 }
 
-/// Prints the range of the days' results for docs/performance.md, and returns the mean occupancy.
+/// Prints the range of the days' results for docs/reference/performance.md, and returns the mean occupancy.
 #[allow(clippy::print_stdout, reason = "the benchmark prints its results")]
 fn report(title: &str, days: &[SimulatedCentre]) -> f64 {
     let range = |value: fn(&SimulatedCentre) -> f64| {

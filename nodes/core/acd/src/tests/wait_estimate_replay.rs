@@ -1,4 +1,4 @@
-//! Replays a real call log through the wait estimator. `docs/wait-estimates.md` describes the log and
+//! Replays a real call log through the wait estimator. `docs/concepts/wait-estimates.md` describes the log and
 //! has the results.
 //!
 //! The log supplies the positions, the working agents and the waits. Routing its calls again would
@@ -153,7 +153,8 @@ fn replay(events: &[(i64, Event)], learns: bool) -> BTreeMap<(i64, &'static str)
 #[test]
 #[ignore = "needs the call log that CALL_LOG names"]
 fn upper_bound_holds_for_nine_in_ten_callers_of_a_bank() {
-    let path = std::env::var_os("CALL_LOG").expect("CALL_LOG is set; see docs/wait-estimates.md");
+    let path =
+        std::env::var_os("CALL_LOG").expect("CALL_LOG is set; see docs/concepts/wait-estimates.md");
     // With -f, gzip passes an uncompressed file through.
     let log = Command::new("gzip").arg("-dcf").arg(path).output().expect("gzip is installed");
     assert!(log.status.success(), "{}", String::from_utf8_lossy(&log.stderr));

@@ -38,7 +38,7 @@ const RUNS_MAX: usize = 2;
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 const NO_MTLS_REMEDY: &str = "Give every process --cluster-ca, --cluster-certificate and \
-                              --cluster-key. See docs/security.md.";
+                              --cluster-key. See docs/guides/security/security.md.";
 
 type ReplyStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 

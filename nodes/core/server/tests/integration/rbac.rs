@@ -166,7 +166,7 @@ fn permission_table_matches_grpc_methods() {
     assert!(unknown.is_empty(), "the permission table lists unknown methods: {unknown:?}");
 }
 
-/// The user roles, in the order of the columns in docs/security.md.
+/// The user roles, in the order of the columns in docs/guides/security/security.md.
 const USER_ROLES: [AccessRole; 6] = [
     AccessRole::Agent,
     AccessRole::Viewer,
@@ -176,7 +176,7 @@ const USER_ROLES: [AccessRole; 6] = [
     AccessRole::Auditor,
 ];
 
-/// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
+/// Maps each row of the permission table in docs/guides/security/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
 const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     (
@@ -526,12 +526,14 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
 
 #[test]
 fn permission_table_matches_security_doc() {
-    let document = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/security.md");
-    let document = std::fs::read_to_string(document).expect("docs/security.md is readable");
+    let document =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/guides/security/security.md");
+    let document =
+        std::fs::read_to_string(document).expect("docs/guides/security/security.md is readable");
     let user_roles = USER_ROLES;
     assert!(
         document.contains("| | agent | viewer | supervisor | operator | admin | auditor |"),
-        "the permission table in docs/security.md has the expected columns"
+        "the permission table in docs/guides/security/security.md has the expected columns"
     );
     let mut mismatches = Vec::new();
     for &(what, methods) in DOCUMENTED_PERMISSIONS {
@@ -581,7 +583,7 @@ fn permission_table_matches_security_doc() {
     }
     assert!(
         mismatches.is_empty(),
-        "the RPC policies and docs/security.md disagree about {mismatches:?}"
+        "the RPC policies and docs/guides/security/security.md disagree about {mismatches:?}"
     );
 }
 

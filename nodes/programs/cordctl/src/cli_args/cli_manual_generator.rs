@@ -1,4 +1,4 @@
-//! Generates `docs/cordctl.md` from the clap definitions. `UPDATE_GOLDEN=1 cargo test -p cordctl
+//! Generates `docs/reference/cordctl.md` from the clap definitions. `UPDATE_GOLDEN=1 cargo test -p cordctl
 //! --lib manual` rewrites that file.
 
 use std::{env, fs, path::Path};
@@ -7,7 +7,7 @@ use clap::{Arg, Command, CommandFactory as _, builder::StyledStr};
 
 use super::{Args, usage_examples};
 
-const PAGE: &str = "../../../docs/cordctl.md";
+const PAGE: &str = "../../../docs/reference/cordctl.md";
 const REGENERATE: &str = "UPDATE_GOLDEN=1 cargo test -p cordctl --lib manual";
 
 /// Returns help text with the final full stop that clap removes.
@@ -118,5 +118,5 @@ fn command_reference_matches_the_help_text() {
         fs::write(&path, &expected).expect("the page is writable");
     }
     let actual = fs::read_to_string(&path).expect("the page exists");
-    assert!(actual == expected, "docs/cordctl.md is out of date; run `{REGENERATE}`");
+    assert!(actual == expected, "docs/reference/cordctl.md is out of date; run `{REGENERATE}`");
 }

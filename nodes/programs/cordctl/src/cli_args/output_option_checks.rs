@@ -81,7 +81,7 @@ impl Args {
         {
             return unsupported(
                 "-o csv, -o name or -o yaml",
-                "use -o table or -o json (docs/cli.md shows a CSV export)",
+                "use -o table or -o json (docs/reference/cli.md shows a CSV export)",
             );
         }
         if matches!(self.output, OutputFormat::Csv | OutputFormat::Name)

@@ -101,7 +101,7 @@ fn unknown_field(what: &str, key: &str, siblings: &[ConfigFieldDescription]) -> 
         closest(key, &keys).and_then(|similar| keys.iter().position(|known| known == similar));
     let hint = similar.map_or_else(
         || {
-            "docs/configuration-reference.md lists all fields, including flow steps and actions"
+            "docs/reference/configuration-reference.md lists all fields, including flow steps and actions"
                 .to_owned()
         },
         |at| format!("did you mean {}?", siblings[at].field),

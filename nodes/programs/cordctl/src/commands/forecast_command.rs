@@ -89,7 +89,7 @@ pub(crate) enum ForecastCommand {
     /// Import queues' history from another system.
     ///
     /// The file has the columns `start`, `calls` and optionally `queue` and `aht_seconds`, which
-    /// docs/planning-files.md describes. It replaces earlier imports of the same times. If a row has
+    /// docs/reference/planning-files.md describes. It replaces earlier imports of the same times. If a row has
     /// an error, nothing is imported. JSON output is an object with `intervals`, `interval_minutes`,
     /// `calls`, `days`, `first_date`, `last_date`, `time_zone`, `queues`, `unknown_names`, `dry_run` and
     /// `warnings`.

@@ -52,7 +52,7 @@ use crate::{
 /// A JSON record also has a `tenant` field, unless the record belongs to the default tenant,
 /// `main`. If a newer release wrote a type of record that cordctl does not recognise, cordctl
 /// prints the type as `unknown`. The manual page "Call detail records (CDRs) and events"
-/// (`docs/records.md`) describes every field of each record type.
+/// (`docs/reference/records.md`) describes every field of each record type.
 #[derive(Debug, Args)]
 pub(crate) struct RecordsArgs {
     /// Resume reading after this cursor, a position marker printed by an earlier run of `cordctl

@@ -34,7 +34,7 @@ pub(crate) enum ShiftCommand {
     /// Import shifts from a spreadsheet.
     ///
     /// The file has the columns `agent`, `start`, `end` and optionally `date` and `activity`, which
-    /// docs/planning-files.md describes. It replaces the shifts that its agents start on the same
+    /// docs/reference/planning-files.md describes. It replaces the shifts that its agents start on the same
     /// days. If a row has an error, nothing is imported. JSON output is an object with `shifts`,
     /// `agents`, `replaced`, `first_date`, `last_date`, `time_zone`, `work_hours`,
     /// `other_activities`, `unknown_names`, `dry_run` and `warnings`.

@@ -12,9 +12,9 @@ fn yaml_examples(page: &str) -> impl Iterator<Item = &str> {
     page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next())
 }
 
-/// Returns the configuration parsed from all YAML examples in `docs/configuration.md`.
+/// Returns the configuration parsed from all YAML examples in `docs/reference/configuration.md`.
 fn example_documents() -> Vec<Document> {
-    let page = include_str!("../../../../../docs/configuration.md");
+    let page = include_str!("../../../../../docs/reference/configuration.md");
     let file = SourceFile {
         name: "configuration.md".to_owned(),
         text: yaml_examples(page).collect::<Vec<_>>().join("---\n"),
@@ -42,8 +42,8 @@ fn utf16_bytes(text: &str) -> Vec<u8> {
 #[test]
 fn each_example_of_connecting_a_carrier_or_phone_is_valid_on_its_own() {
     let pages = [
-        include_str!("../../../../../docs/connect.md"),
-        include_str!("../../../../../docs/connect-phones.md"),
+        include_str!("../../../../../docs/tutorials/connect.md"),
+        include_str!("../../../../../docs/guides/telephony/connect-phones.md"),
     ];
     for page in pages {
         assert!(yaml_examples(page).next().is_some());

@@ -1,5 +1,5 @@
 //! The demo's booking line: the template "Book an appointment", and the appointment calendar that
-//! answers its HTTP lookup as docs/ivr-templates.md describes.
+//! answers its HTTP lookup as docs/guides/ivr/ivr-templates.md describes.
 
 use std::{
     collections::{HashMap, hash_map::Entry},

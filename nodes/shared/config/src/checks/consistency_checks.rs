@@ -301,7 +301,7 @@ impl PendingConfigChange<'_> {
             names.as_str()
         };
         format!(
-            "{own}, or a built-in prompt such as welcome or goodbye; docs/ivr.md lists the built-in prompts"
+            "{own}, or a built-in prompt such as welcome or goodbye; docs/reference/ivr.md lists the built-in prompts"
         )
     }
 }

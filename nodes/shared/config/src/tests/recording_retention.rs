@@ -122,7 +122,8 @@ fn warning_is_the_one_in_the_manual() {
     let shortened = ShortenedRetention::between(&store(&before), &store(&after), "main");
     let impact = RetentionImpact { affected_recordings: 5_120, expiring_recordings: 4_310 };
     let warning = shortened.expect("it is shorter").warning(Ok(impact), 1_777_885_200_000);
-    let manual = include_str!("../../../../../docs/recording-retention.md").replace('\n', " ");
+    let manual = include_str!("../../../../../docs/guides/compliance/recording-retention.md")
+        .replace('\n', " ");
     assert!(manual.contains(&format_error(&warning)), "{}", format_error(&warning));
 }
 

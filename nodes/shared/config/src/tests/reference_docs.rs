@@ -1,5 +1,5 @@
-//! Validates the YAML examples in `docs/`, and generates `docs/configuration-reference.md` and
-//! `docs/records.md`.
+//! Validates the YAML examples in `docs/`, and generates `docs/reference/configuration-reference.md` and
+//! `docs/reference/records.md`.
 
 mod cdr_reference_page;
 mod config_reference_page;
@@ -10,7 +10,7 @@ use api_types::proto_docs::{self, Definition};
 
 use super::*;
 
-const PAGE: &str = include_str!("../../../../../docs/configuration.md");
+const PAGE: &str = include_str!("../../../../../docs/reference/configuration.md");
 
 pub(super) fn configuration_guide_blocks() -> Vec<(u32, String)> {
     yaml_blocks(PAGE)
@@ -212,7 +212,7 @@ fn the_record_reference_is_up_to_date() {
     assert_generated("records.md", &cdr_reference_page::page());
 }
 
-/// Checks that `docs/configuration-reference.md` mentions every YAML key that the parser accepts.
+/// Checks that `docs/reference/configuration-reference.md` mentions every YAML key that the parser accepts.
 /// To discover those keys, the test submits an unknown key, `x`, in each mapping and reads the
 /// allowed keys from the error messages.
 #[test]

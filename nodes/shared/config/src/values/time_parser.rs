@@ -1,5 +1,5 @@
 //! The time syntax that every API and command accepts: RFC 3339, a relative time such as `-2h`, or a
-//! day and a time of day in the tenant's time zone. docs/times.md describes it.
+//! day and a time of day in the tenant's time zone. docs/reference/cli.md describes it.
 
 use jiff::{
     Timestamp, ToSpan as _,

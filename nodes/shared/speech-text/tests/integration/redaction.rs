@@ -102,7 +102,7 @@ fn tuning_dialogues_are_redacted_by_type() {
 #[test]
 fn error_rates_on_held_out_dialogues_are_those_of_the_manual() {
     let scores = score(include_str!("../dialogues/held-out.txt"), KeptNumbers::default());
-    let manual = include_str!("../../../../../docs/transcript-redaction.md");
+    let manual = include_str!("../../../../../docs/guides/compliance/transcript-redaction.md");
     for (label, name) in [
         ("card", "Part of a card number"),
         ("code", "Security code"),
@@ -114,7 +114,10 @@ fn error_rates_on_held_out_dialogues_are_those_of_the_manual() {
         let (marks, errors) = &scores[label];
         let verdict = if ["price", "other"].contains(&label) { "redacted" } else { "missed" };
         let row = format!("| {name} | {} of {marks} {verdict} |", errors.len());
-        assert!(manual.contains(&row), "docs/transcript-redaction.md lacks {row}\n{errors:#?}");
+        assert!(
+            manual.contains(&row),
+            "docs/guides/compliance/transcript-redaction.md lacks {row}\n{errors:#?}"
+        );
     }
 }
 

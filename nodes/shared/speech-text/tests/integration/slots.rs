@@ -65,7 +65,7 @@ fn check_labelled_answers(set: &'static str) {
 
 #[test]
 fn answers_in_the_guide_have_their_values() {
-    let guide = include_str!("../../../../../docs/speech-slots.md");
+    let guide = include_str!("../../../../../docs/guides/ivr/speech-slots.md");
     let (_, table) = guide.split_once("| Second reading |\n").expect("the guide has the table");
     let rows: Vec<&str> = table.lines().skip(1).take_while(|line| !line.is_empty()).collect();
     assert!(rows.len() > 20);

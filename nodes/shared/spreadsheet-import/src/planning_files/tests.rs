@@ -185,7 +185,7 @@ fn only_a_day_off_needs_no_times() {
 
 #[test]
 fn manual_examples_are_read() {
-    let manual = include_str!("../../../../../docs/planning-files.md");
+    let manual = include_str!("../../../../../docs/reference/planning-files.md");
     let examples: Vec<_> =
         manual.split("```csv\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
     assert_eq!(history(examples[0]), history(examples[1]));

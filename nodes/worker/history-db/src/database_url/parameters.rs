@@ -199,7 +199,7 @@ mod tests {
 
     #[test]
     fn the_manual_lists_every_keyword_and_variable() {
-        let page = include_str!("../../../../../docs/database-connection.md");
+        let page = include_str!("../../../../../docs/guides/storage/history.md");
         let names = KEYWORDS.iter().flat_map(|(keyword, variable)| [Some(*keyword), *variable]);
         for name in names.flatten().chain(IGNORED_KEYWORDS.iter().copied()) {
             let is_listed = ['`', '='].iter().any(|end| page.contains(&format!("`{name}{end}")));

@@ -7,7 +7,7 @@ use api_types::v1::{
 use super::*;
 use crate::testing::TestDatabase;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/wait-estimates.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/concepts/wait-estimates.md");
 
 /// Stores a call that waited 10 s, and returns its announcement as the API reads it.
 async fn round_trip(db: &Database, id: u64, wait_ms: u64, after_ms: u64) -> (u64, u64) {

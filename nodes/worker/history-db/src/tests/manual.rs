@@ -1,4 +1,4 @@
-//! Generates the reference in `docs/history-schema.md`, and runs that page's SQL.
+//! Generates the reference in `docs/reference/history-schema.md`, and runs that page's SQL.
 
 use std::{
     fs,
@@ -10,7 +10,8 @@ use api_types::v1::{AuditRecord, ServiceLevelResult, Visit, VisitOutcome};
 use super::*;
 use crate::testing::TestDatabase;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/history-schema.md");
+const PAGE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/history-schema.md");
 const VIEWS: [&str; 8] = [
     include_str!("../../migrations/0001_views.sql"),
     include_str!("../../migrations/0001_transcript_views.sql"),

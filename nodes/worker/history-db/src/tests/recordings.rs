@@ -218,7 +218,7 @@ async fn only_the_latest_lease_can_publish_and_the_event_is_queued_with_it() {
         let event: serde_json::Value = serde_json::from_str(body).expect("the body is JSON");
         assert_eq!(event["type"], "recording.ready");
         assert_eq!(event["data"]["gap_ms"], 1_500);
-        let manual = include_str!("../../../../../docs/webhooks.md");
+        let manual = include_str!("../../../../../docs/guides/integrators/webhooks.md");
         let row = manual.lines().find(|row| row.starts_with("| `recording.ready`"));
         let fields = row.expect("the manual lists the event").split('`').skip(3).step_by(2);
         let mut documented: Vec<&str> = fields.chain(["tenant", "call_id"]).collect();

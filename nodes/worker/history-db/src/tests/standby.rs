@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/database-standby.md` and `docs/point-in-time-recovery.md`, and checks what
+//! Runs the commands of `docs/guides/storage/database-recovery.md` and `docs/guides/storage/database-recovery.md`, and checks what
 //! the pages promise.
 
 use std::{
@@ -16,8 +16,8 @@ use crate::{
     testing::{TestDatabase, programs, run},
 };
 
-const PAGE: &str = include_str!("../../../../../docs/database-standby.md");
-const RECOVERY_PAGE: &str = include_str!("../../../../../docs/point-in-time-recovery.md");
+const PAGE: &str = include_str!("../../../../../docs/guides/storage/database-recovery.md");
+const RECOVERY_PAGE: &str = include_str!("../../../../../docs/guides/storage/database-recovery.md");
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 /// Only the page's own rule lets a standby connect.
 const CLIENT_RULES: &str = "host all all all trust\n";

@@ -1,5 +1,5 @@
 //! Defines which record becomes which event, and each event's body. Receivers depend on these
-//! fields, so they may only be added. A test compares them with `docs/webhooks.md`.
+//! fields, so they may only be added. A test compares them with `docs/guides/integrators/webhooks.md`.
 
 use api_types::TenantName;
 use api_types::audit_subject;
@@ -295,7 +295,7 @@ mod tests {
 
     #[test]
     fn manual_lists_every_event_with_its_fields() {
-        let manual = include_str!("../../../../../docs/webhooks.md");
+        let manual = include_str!("../../../../../docs/guides/integrators/webhooks.md");
         // The fields are in a row's last cell, which may refer to another event's row.
         let fields_of = |event_type: &str| -> BTreeSet<&str> {
             let cells = manual.lines().filter_map(|row| {

@@ -1,4 +1,4 @@
-//! Applies the `queues` of a webhook to its events. `docs/webhooks.md` explains the rules.
+//! Applies the `queues` of a webhook to its events. `docs/guides/integrators/webhooks.md` explains the rules.
 
 use api_types::{
     TenantName, WebhookEventType,

@@ -23,9 +23,9 @@ const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(1);
 const STORED_KEYS_MAX: usize = 4;
 
 const LOCKED_CHUNKS_REMEDY: &str = "Give the gateways and workers a --recording-chunk-store without \
-    Object Lock. See docs/recording-storage.md#s3-object-lock.";
+    Object Lock. See docs/guides/storage/recording-storage.md#s3-object-lock.";
 const RETIRED_KEY_REMEDY: &str = "Add the earlier master key to --recording-master-key, or the \
-    recordings that need it cannot be played. See docs/recording-storage.md#keys.";
+    recordings that need it cannot be played. See docs/guides/storage/recording-storage.md#keys.";
 
 impl RecordingArchive {
     /// Writes this worker's probe, and tries its master keys.

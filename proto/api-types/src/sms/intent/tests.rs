@@ -27,7 +27,7 @@ fn manual_has_the_results_of_the_held_out_replies() {
         *counts.entry((label, intent)).or_default() += 1;
     }
 
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/sms-opt-outs.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/guides/campaigns/sms-opt-outs.md");
     let page = std::fs::read_to_string(page).expect("the manual has the page");
     for (label, title) in [
         ("opt-out", "Plain request"),
@@ -38,7 +38,7 @@ fn manual_has_the_results_of_the_held_out_replies() {
             .map(|intent| counts.get(&(label, intent)).copied().unwrap_or_default());
         let total = honoured + reviewed + ordinary;
         let row = format!("| {title} | {total} | {honoured} | {reviewed} | {ordinary} |");
-        assert!(page.contains(&row), "docs/sms-opt-outs.md lacks the row {row}");
+        assert!(page.contains(&row), "docs/guides/campaigns/sms-opt-outs.md lacks the row {row}");
     }
 }
 

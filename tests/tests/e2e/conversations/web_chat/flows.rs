@@ -8,7 +8,7 @@ use tests::{
 
 use super::{BEHIND_PROXY, Client, Proxy, items};
 
-const GUIDE: &str = include_str!("../../../../../docs/text-flows.md");
+const GUIDE: &str = include_str!("../../../../../docs/guides/channels/text-flows.md");
 
 /// Closes a conversation unless its first message is urgent. The first step always fails.
 const CLOSING: &str = "

@@ -4,7 +4,7 @@ use super::*;
 
 /// Applies the form in the manual, and a rule that assigns Anna's calls to Maria.
 pub(super) fn sample_calls(cli: &Cli) -> anyhow::Result<()> {
-    let manual = include_str!("../../../../../docs/quality.md");
+    let manual = include_str!("../../../../../docs/guides/supervisors/quality.md");
     let form = manual.split("```yaml").nth(1).and_then(|rest| rest.split("```").next());
     let others = "--- { kind: Agent, name: maria, role: supervisor }\n\
         --- { kind: SamplingRule, name: all, form: support-call, evaluators: maria, percent: 100, agents: anna }";

@@ -2,7 +2,7 @@
 
 use super::*;
 
-const GUIDE: &str = include_str!("../../../../../docs/cli.md");
+const GUIDE: &str = include_str!("../../../../../docs/reference/cli.md");
 /// The flow `front` needs the queue, which needs the flow `back`.
 const BRANCH: &str = "\
 --- { kind: Flow, name: back, steps: [hang-up] }

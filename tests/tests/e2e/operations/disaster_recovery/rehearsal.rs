@@ -1,4 +1,4 @@
-//! Follows `docs/restore-rehearsal.md` with the backups of a site that was in touch with the outside.
+//! Follows `docs/guides/sres/backup.md` with the backups of a site that was in touch with the outside.
 
 use std::{
     collections::BTreeSet,

@@ -20,7 +20,7 @@ const LEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 const RETIRED_AFTER_MS: u64 = 3_600_000;
 
 const QUORUM_REMEDY: &str = "Start the nodes that are down. `cordctl status` shows the shards without \
-    a leader and the quarantined tenants. See docs/troubleshooting.md#the-cluster-is-unavailable.";
+    a leader and the quarantined tenants. See docs/guides/sres/troubleshooting.md#the-cluster-is-unavailable.";
 const GATEWAY_REMEDY: &str =
     "Start a gateway, and check its --nodes and its certificate in its log.";
 const RETIRED_REMEDY: &str = "Start the gateway, or ignore this if you have retired it.";

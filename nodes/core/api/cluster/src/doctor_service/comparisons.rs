@@ -16,7 +16,7 @@ const OFFSET_FAILURE_US: u64 = 5_000_000;
 
 const CLOCK_REMEDY: &str = "Synchronise the machine's clock with NTP, for example with chrony.";
 const MASTER_KEY_REMEDY: &str = "Give all workers the same --recording-master-key. To change the key, \
-                                 follow docs/recording-storage.md#keys.";
+                                 follow docs/guides/storage/recording-storage.md#keys.";
 const STORE_REMEDY: &str = "Give all gateways and workers the same --recording-store and \
     --recording-chunk-store, with the same endpoint. A folder must be shared by all machines.";
 const UNREAD_REMEDY: &str = "Repair the workers' access to the store, and run the checks again.";

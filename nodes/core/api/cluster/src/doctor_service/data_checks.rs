@@ -12,9 +12,9 @@ use super::DoctorService;
 const LOSS_REMEDY: &str = "Remove the cause, and acknowledge the loss with `cordctl database \
                            resume`. See docs/alerts.md#cordboarddatalost.";
 const QUARANTINE_REMEDY: &str = "Release or delete them with `cordctl recording quarantine`. See \
-                                 docs/recording-quarantine.md.";
+                                 docs/guides/compliance/recording-retention.md.";
 const SUSPENSION_REMEDY: &str = "`cordctl tenant deletions` shows what it waits for, and `cordctl \
-                                 tenant cancel-deletion` keeps the tenant. See docs/tenants.md.";
+                                 tenant cancel-deletion` keeps the tenant. See docs/guides/security/tenants.md.";
 
 impl DoctorService {
     pub(super) async fn check_data(&self) -> Vec<CheckResult> {

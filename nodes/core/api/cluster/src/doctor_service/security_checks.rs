@@ -12,11 +12,9 @@ use tokio::task::spawn_blocking;
 use super::DoctorService;
 
 const POLICY_REMEDY: &str =
-    "Add `login_policy` to the tenant's Centre document. See docs/login-policy.md.";
-const LEAVER_REMEDY: &str =
-    "Review them with `cordctl agent access`. See docs/users.md#when-somebody-leaves.";
-const KEY_REMEDY: &str =
-    "Give all nodes the same --secrets-key files, in the same order. See docs/secrets.md.";
+    "Add `login_policy` to the tenant's Centre document. See docs/guides/security/login-policy.md.";
+const LEAVER_REMEDY: &str = "Review them with `cordctl agent access`. See docs/guides/managers/users.md#when-somebody-leaves.";
+const KEY_REMEDY: &str = "Give all nodes the same --secrets-key files, in the same order. See docs/guides/security/secrets.md.";
 /// The most names in one message.
 const NAMES_MAX: usize = 10;
 
@@ -58,8 +56,10 @@ impl DoctorService {
             }
         }
         let message = format!("documents use secrets that do not exist: {}", missing.join(", "));
-        let warning = Check::Security
-            .warning(message, "Store them with `cordctl secret set`. See docs/secrets.md.");
+        let warning = Check::Security.warning(
+            message,
+            "Store them with `cordctl secret set`. See docs/guides/security/secrets.md.",
+        );
         (!missing.is_empty()).then(|| CheckResult { target: "secrets".to_owned(), ..warning })
     }
 }
@@ -80,14 +80,14 @@ fn check_users(users: &AuthConfigSnapshot) -> Vec<CheckResult> {
                 POLICY_REMEDY,
             ),
             Some(policy) if policy.allow_sip_passwords || policy.allow_common_passwords => {
-                let remedy = "Remove `allow_sip_passwords` and `allow_common_passwords`. See docs/login-policy.md.";
+                let remedy = "Remove `allow_sip_passwords` and `allow_common_passwords`. See docs/guides/security/login-policy.md.";
                 warn(
                     "the login policy allows SIP passwords or common passwords".to_owned(),
                     remedy,
                 );
             }
             Some(policy) if users.lacks_emergency_access(tenant, policy) => {
-                let remedy = "Give an active user in `emergency_accounts` a login password. See docs/login-policy.md.";
+                let remedy = "Give an active user in `emergency_accounts` a login password. See docs/guides/security/login-policy.md.";
                 warn("SSO is required, and no emergency account can log in".to_owned(), remedy);
             }
             Some(_) => {}

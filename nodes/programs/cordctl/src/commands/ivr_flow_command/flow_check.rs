@@ -214,7 +214,7 @@ mod tests {
 
     use super::*;
 
-    const GUIDE: &str = include_str!("../../../../../../docs/flow-tests.md");
+    const GUIDE: &str = include_str!("../../../../../../docs/guides/ivr/flow-tests.md");
 
     fn file(name: &str, text: &str) -> Vec<SourceFile> {
         vec![SourceFile { name: name.to_owned(), text: text.to_owned() }]

@@ -1,4 +1,4 @@
-//! The format of the test files of `cordctl flow check`, which docs/flow-tests.md describes.
+//! The format of the test files of `cordctl flow check`, which docs/guides/ivr/flow-tests.md describes.
 
 use std::collections::BTreeMap;
 

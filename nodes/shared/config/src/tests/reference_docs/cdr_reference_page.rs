@@ -1,4 +1,4 @@
-//! Generates `docs/records.md` from the comments in `log.proto`, with the field names of `cordctl
+//! Generates `docs/reference/records.md` from the comments in `log.proto`, with the field names of `cordctl
 //! records -o json`.
 
 use std::fmt::Write as _;
@@ -13,7 +13,7 @@ const INTRODUCTION: &str = "\
 This page is generated; regenerate it with `UPDATE_GOLDEN=1 cargo test -p config reference`.
 
 This reference lists every kind of record that `cordctl records -o json` prints and that the gRPC method
-`Admin.StreamRecords` returns. The [Integrations](integrate.md) guide explains how to consume the records. The tables
+`Admin.StreamRecords` returns. The [Integrations](../guides/integrators/integrate.md) guide explains how to consume the records. The tables
 use the JSON field names, and give the gRPC name where it differs.
 
 - The records of conversations are returned only to a client that names their kinds.
@@ -38,7 +38,7 @@ client read them. The `after_gap` field is omitted if the client missed no recor
 reported by the `pruned` field of the `RecordBatch` message. |
 ";
 
-/// The section title in `docs/records.md` for each record type.
+/// The section title in `docs/reference/records.md` for each record type.
 const TITLES: [(&str, &str); 19] = [
     ("call", "Call detail record"),
     ("agent", "Agent state change"),
@@ -80,7 +80,7 @@ const RENAMED: [(&str, &str); 11] = [
 /// The nested protobuf messages whose fields appear at the top level of a record in JSON output.
 const FLATTENED: [&str; 3] = ["IntervalRecord.counts", "AuditRecord.what", "SoundRecord.sound"];
 
-/// The record fields that `docs/records.md` labels as gRPC only. In JSON output, each of them is
+/// The record fields that `docs/reference/records.md` labels as gRPC only. In JSON output, each of them is
 /// either left out or replaced by one of the fields common to all records.
 const GRPC_ONLY: [&str; 7] = [
     "IntervalRecord.tenant",
@@ -110,7 +110,7 @@ const JSON_TYPES: [(&str, &str); 13] = [
 ];
 
 const DERIVED: &str = "
-In JSON, interval records also contain the calculated metrics below, whose formulas are in [Statistics](statistics.md).
+In JSON, interval records also contain the calculated metrics below, whose formulas are in [Statistics](../concepts/statistics.md).
 
 - `service_level_permille`, `abandonment_permille` and `occupancy_permille` are the service level, the abandonment rate
   and the agent occupancy, in thousandths.

@@ -1,4 +1,4 @@
-//! Generates `docs/configuration-reference.md`, and the schema of the web application's forms, from
+//! Generates `docs/reference/configuration-reference.md`, and the schema of the web application's forms, from
 //! the comments and options in `document.proto`.
 //!
 //! A simple field is listed automatically if it declares its range and default with the custom

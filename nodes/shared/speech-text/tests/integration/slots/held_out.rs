@@ -1,5 +1,5 @@
 //! Runs the model-labelled answers on which the parsers were not tuned.
-//! docs/speech-slots.md publishes the result of their first run.
+//! docs/guides/ivr/speech-slots.md publishes the result of their first run.
 
 use core_types::v1::{GrammarIntent, SlotType, SpeechGrammar};
 

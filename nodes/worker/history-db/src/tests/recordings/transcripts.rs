@@ -115,7 +115,7 @@ async fn a_job_survives_lost_workers_and_failures_and_is_published_once() {
         let [body] = events.as_slice() else { panic!("expected one event: {events:?}") };
         assert!(!body.contains("secret"), "{body}");
         let event: serde_json::Value = serde_json::from_str(body).expect("the body is JSON");
-        let manual = include_str!("../../../../../../docs/webhooks.md");
+        let manual = include_str!("../../../../../../docs/guides/integrators/webhooks.md");
         let row = manual.lines().find(|row| row.starts_with("| `transcript.ready`"));
         let fields = row.expect("the manual lists the event").split('`').skip(3).step_by(2);
         let documented: BTreeSet<&str> = fields.chain(["tenant", "call_id"]).collect();

@@ -1,4 +1,4 @@
-//! Defines the sections of `docs/configuration-reference.md` for each kind of YAML document except
+//! Defines the sections of `docs/reference/configuration-reference.md` for each kind of YAML document except
 //! IVR flows, including their hand-written table rows.
 
 use api_types::TextFormat;

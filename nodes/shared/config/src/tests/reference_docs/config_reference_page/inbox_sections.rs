@@ -1,4 +1,4 @@
-//! Defines the sections of `docs/configuration-reference.md` for inboxes and interruption rules.
+//! Defines the sections of `docs/reference/configuration-reference.md` for inboxes and interruption rules.
 
 use api_types::{NO_INTERRUPTIONS, v1::Channel};
 

@@ -1,4 +1,4 @@
-//! Builds the table rows of `docs/configuration-reference.md`. Each row documents one YAML key,
+//! Builds the table rows of `docs/reference/configuration-reference.md`. Each row documents one YAML key,
 //! using the comment and options of the corresponding protobuf field.
 
 use std::ops::RangeInclusive;

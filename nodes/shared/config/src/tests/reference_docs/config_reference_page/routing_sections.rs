@@ -1,4 +1,4 @@
-//! Defines the sections of `docs/configuration-reference.md` on IVR flows, and on the conditions,
+//! Defines the sections of `docs/reference/configuration-reference.md` on IVR flows, and on the conditions,
 //! destinations and actions that IVR flows share with queue rules.
 
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Defines the sections of `docs/configuration-reference.md` for SMS providers.
+//! Defines the sections of `docs/reference/configuration-reference.md` for SMS providers.
 
 use super::{
     ConfigReferencePage,
