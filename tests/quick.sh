@@ -38,6 +38,8 @@ for file in "${changed[@]}"; do
         tests/nightly.sh | tests/failed_tests.py | Makefile) checks[python]=1 ;;
         k8s/*.md | tests/README.md | tests/*.sh | tests/sipp/* | tests/load/*.xml | tests/fixtures/*) unchecked+=("$file") ;;
         k8s/* | docs/guides/sres/production.md) checks[python]=1 checks[chart]=1 ;;
+        # This checks the links, but not the examples.
+        docs/*) packages[manual]=1 unchecked+=("$file") ;;
         nodes/whisper/* | tests/clients/* | tests/llama/* | tests/openapi/* | tests/robot/* | tests/servers/* | tests/speech/*) checks[python]=1 ;;
         tests/browser/*) checks[javascript]=1 ;;
         nodes/desk/pages/* | nodes/desk/bundle/* | nodes/desk/tools/* | nodes/desk/*.json) checks[javascript]=1 packages[desk]=1 ;;

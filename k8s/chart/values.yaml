@@ -470,7 +470,8 @@ monitoring:
   operator: false
   # Labels for the PodMonitors and the PrometheusRule, by which your Prometheus selects them.
   labels: {}
-  # URL of your copy of docs/alerts.md. Each alert's runbook_url links to its section there.
+  # URL of your copy of docs/alerts.md. Each alert's runbook_url links to its section there. If empty, alerts link to the
+  # manual at `desk.host`. A copy elsewhere stays readable while the desks are down.
   runbookUrl: ""
 
 networkPolicy:

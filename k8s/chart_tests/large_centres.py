@@ -8,7 +8,7 @@ import yaml
 from .production import VALUES, secret_references
 from .rendering import CHART, Object, arguments, merged, notes, of_kind, pods, render
 
-SIZING = (CHART.parents[1] / "docs" / "sizing.md").read_text()
+SIZING = (CHART.parents[1] / "docs/guides/sres/sizing.md").read_text()
 
 
 def size(objects: list[Object], part: str) -> tuple[int, int]:

@@ -192,6 +192,15 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         yield "configuration.prune=false must turn pruning off"
 
 
+def runbook_problems() -> Iterator[str]:
+    """Check that alerts link to the desk's manual, unless the desk has no host name."""
+    for host, prefix in (("desk.example.com", "https://desk.example.com/"), ("", "")):
+        [rules] = of_kind(render({"desk": {"host": host}, "monitoring": {"operator": True}}), "PrometheusRule").values()
+        for rule in rules["spec"]["groups"][0]["rules"]:
+            if rule["annotations"]["runbook_url"] != f"{prefix}docs/alerts.md#{rule['alert'].lower()}":
+                yield f"with desk.host={host}, {rule['alert']} links to {rule['annotations']['runbook_url']}"
+
+
 def oauth_problems() -> Iterator[str]:
     """Check the flags and files for SMTP authentication with OAuth."""
     secrets = {"clientSecret": {"name": "smtp"}, "refreshTokenSecret": {"name": "smtp"}}
@@ -270,6 +279,7 @@ def problems() -> Iterator[str]:
     yield from optional_pod_problems()
     yield from object_problems(objects)
     yield from flag_problems(objects)
+    yield from runbook_problems()
     yield from oauth_problems()
     yield from certificate_problems(objects)
     yield from subchart_problems()

@@ -11,7 +11,7 @@ from .history_database import POSTGRES, variables
 from .rendering import CHART, Object, Values, arguments, merged, notes, of_kind, pods, refusal, render
 from .upgrades import PREVIOUS_VALUES
 
-PAGE = (CHART.parents[1] / "docs" / "production.md").read_text()
+PAGE = (CHART.parents[1] / "docs/guides/sres/production.md").read_text()
 ENGINE_VOICES = CHART.parents[1] / "nodes" / "whisper" / "voices.py"
 COMMANDS_MAX = 6
 MASTER_KEY = "cordboard-master-key"

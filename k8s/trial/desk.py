@@ -23,8 +23,8 @@ class Workstation:
             f"push:\n\t$(MAKE) -C '{ROOT}' --assume-old=image --assume-old=whisper-image push\n",
         ]
         (folder / "Makefile").write_text("".join(targets))
-        self.page = ManualPage(ROOT / "docs" / "kubernetes.md", folder)
-        self.disaster_recovery = ManualPage(ROOT / "docs" / "disaster-recovery.md", folder)
+        self.page = ManualPage(ROOT / "docs/guides/sres/kubernetes.md", folder)
+        self.disaster_recovery = ManualPage(ROOT / "docs/guides/sres/backup.md", folder)
 
     def check_out(self, release: Path) -> None:
         """Link a release's files and its built image into the working folder."""

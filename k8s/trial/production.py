@@ -20,7 +20,7 @@ KEY_JOB = ("-n", NODES, "--selector=app.kubernetes.io/component=master-key")
 
 def test_production_guide(workstation: Workstation, database: dict[str, str], store: dict[str, str]) -> None:
     """Run the page with the given contents for its two Secrets, and leave the cluster empty again."""
-    page = ManualPage(ROOT / "docs" / "production.md", workstation.folder)
+    page = ManualPage(ROOT / "docs/guides/sres/production.md", workstation.folder)
     workstation.check_out(ROOT)
     write_files(page, database, store)
 

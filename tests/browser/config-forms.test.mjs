@@ -34,8 +34,12 @@ test('different changes to one field, list or action are conflicts', () => {
 
 test('the validation accepts every example in the manual', async () => {
   let count = 0;
-  const pages = ['configuration', 'routing', 'ivr', 'expressions', 'voicemail', 'recording', 'call-monitoring', 'from-asterisk', 'sso', 'lookups', 'quality', 'voice-bots', 'campaigns', 'campaign-regulations', 'sms',
-    'emergency-calls', 'migration', 'carriers', 'dialling-permissions'];
+  const pages = [
+    'reference/configuration', 'concepts/routing', 'reference/ivr', 'reference/expressions', 'guides/managers/voicemail', 'guides/managers/recording',
+    'guides/supervisors/call-monitoring', 'tutorials/from-asterisk', 'guides/security/sso', 'guides/supervisors/quality',
+    'guides/integrators/voice-bots', 'guides/campaigns/campaigns', 'guides/campaigns/campaign-compliance', 'guides/channels/sms',
+    'guides/telephony/emergency-calls', 'guides/telephony/migration', 'tutorials/connect', 'guides/managers/dialling-permissions',
+  ];
   for (const page of pages) {
     const text = await readFile(new URL(`../../docs/${page}.md`, import.meta.url), 'utf8');
     for (const document of [...text.matchAll(/```yaml\n(.*?)```/gs)].flatMap(([, block]) => yaml.parseAllDocuments(block))) {

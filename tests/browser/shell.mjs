@@ -81,6 +81,11 @@ await runScenario(async () => {
     if (user !== 'otto') await page.getByRole('button', { name: 'Log out' }).click();
   }
 
+  await page.route('**/alert-banner-*.js', (route) => route.fulfill({ status: 404 }), { times: 1 });
+  await page.reload();
+  const missingPart = page.getByRole('alert').filter({ hasText: 'A part of this page did not load.' });
+  await Promise.all([page.waitForEvent('load'), missingPart.getByRole('button', { name: 'Reload' }).click()]);
+
   // After an upgrade, the server no longer has the files of this page's release.
   await page.route('**/users-page-*.js', (route) => route.fulfill({ status: 404 }), { times: 1 });
   await Promise.all([page.waitForEvent('load'), page.getByRole('link', { name: 'Users' }).click()]);

@@ -6,8 +6,8 @@
 # `increase` misses what a new pod counts before its first scrape. The critical rules about single events therefore also
 # read the plain counter while the process is younger than their window.
 #
-# Each `runbook_url` is relative to the source tree. Replace `docs/alerts.md` with the address of your copy of that page,
-# which the chart value `monitoring.runbookUrl` does.
+# Each `runbook_url` is relative to the web application, which serves the manual. Put its address in front. The chart does
+# that with `desk.host`, unless `monitoring.runbookUrl` names a copy of the page.
 groups:
   - name: cordboard
     # With `for: 1m` and a scrape every 15 seconds, an outage fires within two minutes.

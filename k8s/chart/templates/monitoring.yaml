@@ -24,7 +24,8 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ .Release.Namespace }}
   labels: {{- $labels | nindent 4 }}
-{{- $runbook := printf "%s#" (.Values.monitoring.runbookUrl | default "docs/alerts.md") }}
+{{- $desk := ternary (printf "https://%s/" .Values.desk.host) "" (ne .Values.desk.host "") }}
+{{- $runbook := printf "%s#" (.Values.monitoring.runbookUrl | default (printf "%sdocs/alerts.md" $desk)) }}
 spec: {{- .Files.Get "files/alerts.yaml" | replace "docs/alerts.md#" $runbook | fromYaml | toYaml | nindent 2 }}
 {{- $namespaces := dict "node" .Release.Namespace "desk" .Release.Namespace "gateway" (include "cordboard.gateways.namespace" .) }}
 {{- if include "cordboard.workers.enabled" . }}

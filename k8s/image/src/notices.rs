@@ -10,7 +10,8 @@ const INTRODUCTION: &str = "\
 Cordboard includes the following software, each under its own licence. The source of each Rust crate is at
 https://crates.io/crates/NAME/VERSION, and is used without changes. SQLite is in the public domain.
 ";
-const MIT_LICENCE: &str = include_str!("mit-licence.txt");
+pub(crate) const MIT_LICENCE: &str = include_str!("mit-licence.txt");
+pub(crate) const BSD_LICENCE: &str = include_str!("bsd-licence.txt");
 const RULE: &str =
     "--------------------------------------------------------------------------------";
 
@@ -73,6 +74,8 @@ mod tests {
             "generic/lz4@1.",
             "npm/preact",
             "npm/yaml",
+            "cargo/mdbook-html",
+            "npm/highlight.js@1",
         ] {
             assert!(sbom.contains(&format!("pkg:{purl}")), "{purl}");
         }
@@ -80,9 +83,14 @@ mod tests {
         for name in ["acd", "libfuzzer-sys", "esbuild"] {
             assert!(components.iter().all(|it| it.name != name), "{name}");
         }
-        for holder in
-            ["Tokio Contributors", "Yann Collet", "Jason Miller", "Mozilla Public License"]
-        {
+        for holder in [
+            "Tokio Contributors",
+            "Yann Collet",
+            "Jason Miller",
+            "Ivan Sagalaev",
+            "Font Awesome",
+            "Mozilla Public License",
+        ] {
             assert!(notices.contains(holder), "{holder}");
         }
 

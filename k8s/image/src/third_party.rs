@@ -1,5 +1,5 @@
-//! Lists the third-party code in the programs: Rust crates, the C libraries that they compile, and the
-//! npm packages of the web application.
+//! Lists the third-party code in the programs: Rust crates, the C libraries that they compile, the npm
+//! packages of the web application, and the scripts and icons of the manual.
 
 use std::{
     collections::BTreeSet,
@@ -11,7 +11,10 @@ use std::{
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::run_command;
+use crate::{
+    notices::{BSD_LICENCE, MIT_LICENCE},
+    run_command,
+};
 
 /// The beginnings of the names of files with a licence or a copyright notice.
 const NOTICE_FILES: [&str; 6] =
@@ -46,6 +49,19 @@ const VENDORED: [VendoredLibrary; 2] = [
         version_macros: &["LZ4_VERSION_MAJOR", "LZ4_VERSION_MINOR", "LZ4_VERSION_RELEASE"],
     },
 ];
+
+/// The crate whose scripts and styles are part of the manual's site, although only a build script runs it.
+const SITE_GENERATOR: &str = "mdbook-html";
+/// A script of another project in that crate: its npm name, its licence and its file. The file's first
+/// comment has the version and the copyright notice.
+const SITE_SCRIPTS: [(&str, &str, &str); 4] = [
+    ("clipboard", "MIT", "js/clipboard.min.js"),
+    ("elasticlunr", "MIT", "searcher/elasticlunr.min.js"),
+    ("highlight.js", "BSD-3-Clause", "js/highlight.js"),
+    ("mark.js", "MIT", "searcher/mark.min.js"),
+];
+/// The crate with the site's icons.
+const SITE_ICONS: &str = "font-awesome-as-a-crate";
 
 /// One piece of third-party code.
 #[derive(Clone, Debug, Default)]
@@ -86,7 +102,10 @@ pub(crate) fn components(root: &Path, programs: &[&str]) -> anyhow::Result<Vec<C
     let metadata: Value = serde_json::from_str(&metadata)?;
     let mut components = Vec::new();
     for package in items(&metadata["packages"]).filter(|it| !it["source"].is_null()) {
-        if used.contains(&(text(&package["name"]), text(&package["version"]))) {
+        let name = text(&package["name"]);
+        if used.contains(&(name, text(&package["version"])))
+            || [SITE_GENERATOR, SITE_ICONS].contains(&name)
+        {
             components.extend(of_crate(package)?);
         }
     }
@@ -102,7 +121,7 @@ fn name_and_version(line: &str) -> Option<(&str, &str)> {
     Some((name, rest.split(' ').next()?))
 }
 
-/// Returns a crate, and the C libraries in it.
+/// Returns a crate, and the other projects' libraries in it.
 fn of_crate(package: &Value) -> anyhow::Result<Vec<Component>> {
     let name = text(&package["name"]);
     let folder =
@@ -132,7 +151,29 @@ fn of_crate(package: &Value) -> anyhow::Result<Vec<Component>> {
             ..Component::default()
         });
     }
+    if name == SITE_GENERATOR {
+        for (name, licence, file) in SITE_SCRIPTS {
+            components.push(of_script(name, licence, &read(folder.join("front-end").join(file))?)?);
+        }
+    }
     Ok(components)
+}
+
+fn of_script(name: &str, licence: &str, script: &str) -> anyhow::Result<Component> {
+    let comment = script.split_inclusive("*/").next().unwrap_or_default();
+    let is_version =
+        |word: &&str| word.split('.').all(|it| it.parse::<u32>().is_ok()) && word.contains('.');
+    let version =
+        comment.split_whitespace().map(|word| word.trim_start_matches('v')).find(is_version);
+    let terms = if licence == "MIT" { MIT_LICENCE } else { BSD_LICENCE };
+    Ok(Component {
+        source: Source::Npm,
+        name: name.to_owned(),
+        version: version.with_context(|| format!("{name} has no version"))?.to_owned(),
+        licence: licence.to_owned(),
+        notices: vec![format!("{comment}\n\n{terms}")],
+        ..Component::default()
+    })
 }
 
 fn notice_files(folder: &Path) -> anyhow::Result<BTreeSet<PathBuf>> {

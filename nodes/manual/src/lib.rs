@@ -45,7 +45,8 @@ pub fn serve(path: &str, headers: &HeaderMap) -> Response<Bytes> {
         return redirect(page.path);
     }
 
-    let mut response = find("404.html").map(|page| page.response(headers)).unwrap_or_default();
+    let page = find("404.html").map(|page| page.response(&HeaderMap::new()));
+    let mut response = page.unwrap_or_default();
     *response.status_mut() = StatusCode::NOT_FOUND;
     response
 }
@@ -54,8 +55,8 @@ fn find(path: &str) -> Option<&'static File> {
     FILES.binary_search_by_key(&path, |file| file.path).ok().map(|index| &FILES[index])
 }
 
-/// Finds a page by its path in the repository, or by its name alone. Alerts and messages link to
-/// `docs/NAME.md`, and so keep working when a page moves to another folder.
+/// Finds a page by its path in the repository, or by its name alone. Released alerts and messages
+/// name pages without their folders.
 fn find_by_name(path: &str) -> Option<&'static File> {
     let path = path.strip_suffix(".md").or(path.strip_suffix(".html")).unwrap_or(path);
     let name = path.rsplit('/').next()?;
@@ -122,3 +123,6 @@ impl File {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

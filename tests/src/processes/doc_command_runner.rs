@@ -47,6 +47,36 @@ pub struct DocumentedCommand {
     pub expected: Vec<String>,
 }
 
+/// Returns the Markdown files in `docs/` and its folders.
+pub fn manual_files() -> anyhow::Result<Vec<PathBuf>> {
+    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")];
+    let mut files = Vec::new();
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.extension().is_some_and(|extension| extension == "md") {
+                files.push(path);
+            }
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+/// Reads a page of the manual, given its path below `docs/`.
+pub fn read_page(path: &str) -> anyhow::Result<String> {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(path);
+    fs::read_to_string(file).with_context(|| format!("cannot read docs/{path}"))
+}
+
+/// Returns a page's section with this `##` heading, and its subsections.
+pub fn section<'a>(page: &'a str, heading: &str) -> anyhow::Result<&'a str> {
+    let found = page.split("\n## ").find(|section| section.lines().next() == Some(heading));
+    found.with_context(|| format!("the page has no section {heading:?}"))
+}
+
 /// Returns the first code block in the given language from the text of a Markdown file.
 pub fn first_block<'a>(page: &'a str, language: &str) -> anyhow::Result<&'a str> {
     let (_, rest) = page

@@ -16,7 +16,7 @@ import { Broadcasts } from './broadcasts.tsx';
 import { t } from './messages.ts';
 import { Navigation } from './navigation.tsx';
 import { chooseShortcuts, chooseTheme } from './preferences.ts';
-import { canMonitor, type Section } from './sections.ts';
+import { canMonitor, MANUAL_PAGES, type Section } from './sections.ts';
 import { SessionWarning } from './session-warning.tsx';
 
 const AlertBanner = lazy(() => import('../supervisor/alert-banner.tsx'));
@@ -34,6 +34,7 @@ export function Header({ sections, current, onLogOut }: { sections: Section[], c
       {session.role !== 'agent' && <QuickFind sections={sections} />}
       <p class={live.isFresh ? 'connection fresh' : 'connection'} role="status">{live.isFresh ? t.live : t.connecting}</p>
       <ZoneName />
+      <a class="help-link" href={current ? MANUAL_PAGES[current.id] : '/docs/'} target="_blank" hreflang="en" aria-label={t.help} title={t.help}><Icon name="help" /></a>
       <MenuButton icon="people" variant="plain" class="user-menu" label={userName} items={() => [
         { label: t.changePassword, onSelect: () => showChangePasswordDialog(session) },
         { label: t.theme, onSelect: chooseTheme },

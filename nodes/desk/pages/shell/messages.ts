@@ -120,6 +120,7 @@ export const t = defineMessages({
   systemTheme: ['System default', 'Systemstandard', 'Системная', 'Según el sistema'],
   lightTheme: ['Light', 'Hell', 'Светлая', 'Claro'],
   darkTheme: ['Dark', 'Dunkel', 'Тёмная', 'Oscuro'],
+  help: ['Help for this page', 'Hilfe zu dieser Seite (Englisch)', 'Справка по этой странице (на английском)', 'Ayuda de esta página (en inglés)'],
   shortcuts: ['Keyboard shortcuts', 'Tastenkürzel', 'Горячие клавиши', 'Atajos de teclado'],
   enabled: ['Enabled', 'Aktiviert', 'Включены', 'Activados'],
   disabled: ['Disabled', 'Deaktiviert', 'Выключены', 'Desactivados'],
@@ -166,7 +167,6 @@ export const t = defineMessages({
     'Не удалось загрузить страницу, возможно, из-за обновления Cordboard. Перезагрузите её; звонок не прервётся.',
     'No se pudo cargar esta página, quizá porque Cordboard se actualizó. Vuelva a cargarla para continuar; su llamada seguirá conectada.',
   ],
-  reload: ['Reload', 'Neu laden', 'Перезагрузить', 'Volver a cargar'],
 });
 
 /** The navigation's groups of sections, in their order. */

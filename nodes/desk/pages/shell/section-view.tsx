@@ -57,7 +57,7 @@ export function SectionView({ section }: { section: Section }): VNode {
   return (
     <div class="page">
       {failure
-        ? <p class="error-box" role="alert"><span>{failure === 'outage' && !phone?.call ? t.retrying : t.sectionFailed}</span><Button onClick={() => location.reload()}>{t.reload}</Button></p>
+        ? <p class="error-box" role="alert"><span>{failure === 'outage' && !phone?.call ? t.retrying : t.sectionFailed}</span><Button onClick={() => location.reload()}>{common.reload}</Button></p>
         : <p class="muted" role="status">{common.loading}</p>}
     </div>
   );

@@ -54,3 +54,23 @@ export const SECTIONS: Section[] = [
   { id: 'access', group: 'system', isAvailable: (session) => can(session, 'Users/ListAccess') && hasLoginPolicies(session), load: () => import('../access/access-page.tsx') },
   { id: 'health', group: 'system', isAvailable: canSeeHealth, load: () => import('../health/health-page.tsx') },
 ];
+
+/** The page of the manual that explains each section. */
+export const MANUAL_PAGES: Record<Section['id'], string> = {
+  supervisor: '/docs/guides/supervisors/supervisor.md',
+  desk: '/docs/guides/agents/desk.md',
+  wallboard: '/docs/guides/supervisors/supervisor.md#wallboards',
+  contacts: '/docs/guides/supervisors/contacts.md',
+  campaigns: '/docs/guides/campaigns/campaigns.md',
+  reports: '/docs/guides/analysts/reports.md',
+  planning: '/docs/guides/analysts/planning.md',
+  shifts: '/docs/guides/agents/desk.md#see-your-shifts',
+  quality: '/docs/guides/supervisors/quality.md',
+  setup: '/docs/tutorials/setup.md',
+  users: '/docs/guides/managers/users.md',
+  ivr: '/docs/guides/ivr/ivr-editor.md',
+  configuration: '/docs/guides/managers/administration.md',
+  audit: '/docs/guides/compliance/audit-log.md',
+  access: '/docs/guides/managers/users.md#review-who-has-access',
+  health: '/docs/guides/sres/monitoring.md#system-health',
+};

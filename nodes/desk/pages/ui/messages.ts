@@ -9,6 +9,8 @@ export const common = defineMessages({
   actions: ['Actions', 'Aktionen', 'Действия', 'Acciones'],
   none: ['None', 'Keine', 'Нет', 'Ninguno'],
   error: ['Error:', 'Fehler:', 'Ошибка:', 'Error:'],
+  reload: ['Reload', 'Neu laden', 'Перезагрузить', 'Volver a cargar'],
+  partFailed: ['A part of this page did not load.', 'Ein Teil dieser Seite wurde nicht geladen.', 'Часть страницы не загрузилась.', 'Una parte de esta página no se cargó.'],
   unavailable: [
     'Cannot reach the server. Try again.',
     'Der Server ist nicht erreichbar. Versuchen Sie es erneut.',

@@ -48,7 +48,7 @@ FROM stored_campaign_attempts;
 CREATE VIEW do_not_call WITH (security_invoker) AS SELECT
     tenant, -- The tenant.
     number, -- The E.164 number.
-    source, -- `user`, `flow`, `disposition` or `sms`.
+    source, -- `user`, `marketing`, `registry`, `flow`, `disposition`, `sms`, `unwanted` (SIP 607), or `contact` or `sms-contact` if the contact opted out on another number.
     reason, -- Why the number is listed.
     added_by, -- The user or agent who added it.
     added_at -- When it was added.

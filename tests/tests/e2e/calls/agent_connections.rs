@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use serde_json::json;
 use tests::{
     audio::{
@@ -13,6 +13,7 @@ use tests::{
     fixtures::call_fixture::{CallFixture, CallParticipant},
     phones::sip_test_phone::{CallAnswerPolicy, TestCallState},
     port_reservation::ReservedPortRange,
+    processes::doc_command_runner::{first_block, read_page, section},
 };
 
 use crate::recording::recording_audio::{RECORD_ALL, download};
@@ -54,9 +55,9 @@ fn check_heard(
 
 /// Applies the manual's example, with these changes.
 fn apply_example(fixture: &CallFixture, changes: &[(&str, &str)]) -> anyhow::Result<()> {
-    let guide = include_str!("../../../../docs/guides/telephony/connect-phones.md");
-    let example = guide.split("```yaml\n").nth(1).and_then(|it| it.split("```").next());
-    let mut example = example.context("the guide has an example")?.to_owned();
+    let guide = read_page("guides/telephony/connect-phones.md")?;
+    let guide = section(&guide, "Auto-answer, whispers and nailed-up connections")?;
+    let mut example = first_block(guide, "yaml")?.to_owned();
     for (from, to) in [("text: Billing", "file: whisper.wav")].iter().chain(changes) {
         ensure!(example.contains(from), "{from}");
         example = example.replace(from, to);

@@ -1,6 +1,6 @@
 //! Tests what a CRM does through the REST API: click to call, callbacks and call data.
 
-use std::{fs, net::SocketAddr, path::Path, sync::Arc, thread, time::Duration};
+use std::{fs, net::SocketAddr, sync::Arc, thread, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use tests::{
     port_reservation::ReservedPortRange,
     processes::{
         dev_cluster::{DevClusterOptions, binary},
-        doc_command_runner::{DocCommandShell, steps},
+        doc_command_runner::{DocCommandShell, read_page, steps},
     },
     servers::webhook_receivers::ManualEndpoint,
 };
@@ -347,10 +347,7 @@ $ api() { curl -sS -H "Authorization: Bearer $TOKEN" "$DESK/api/v1/$1" "${@:2}";
 ```
 "#
     .to_owned();
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    for page in ["click-to-call.md", "call-data.md"] {
-        pages += &fs::read_to_string(docs.join(page))?;
-    }
+    pages += &read_page("guides/integrators/click-to-call.md")?;
 
     let binary = binary("cordboard")?;
     let mut shell =

@@ -20,6 +20,7 @@ mod health;
 mod ivr;
 mod large_tenant;
 mod login_policy;
+mod manual;
 mod monitoring;
 mod passwords;
 mod planning;

@@ -18,7 +18,7 @@ use tests::{
     processes::{
         cli_runner::combined_output,
         dev_cluster::{DevCluster, DevClusterOptions, binary},
-        doc_command_runner::{DocCommandShell, first_block, steps},
+        doc_command_runner::{DocCommandShell, first_block, manual_files, steps},
     },
 };
 
@@ -57,24 +57,24 @@ fn python(script: &str, folder: &Path) -> Command {
 /// as the REST API returns it.
 fn write_documents(folder: &Path) -> anyhow::Result<()> {
     let mut files = Vec::new();
-    for source in ["docs", "nodes/programs/dev-cluster/src/dev_command"] {
-        for entry in fs::read_dir(in_repository(source))? {
-            let path = entry?.path();
-            let texts = match path.extension().and_then(|extension| extension.to_str()) {
-                Some("md") => code_blocks(&fs::read_to_string(&path)?, "yaml"),
-                Some("yaml") => vec![fs::read_to_string(&path)?],
-                _ => continue,
-            };
-            for text in texts {
-                let file = SourceFile { name: path.display().to_string(), text };
-                // The manual also has other YAML, such as Helm values and parts of documents.
-                let Ok(parsed) = config::parse(std::slice::from_ref(&file)) else { continue };
-                let printed: Vec<String> =
-                    parsed.iter().filter_map(|it| config::to_json(&it.document)).collect();
-                files.push(
-                    serde_json::json!({ "file": file.name, "yaml": file.text, "json": printed }),
-                );
-            }
+    let mut sources = manual_files()?;
+    for entry in fs::read_dir(in_repository("nodes/programs/dev-cluster/src/dev_command"))? {
+        sources.push(entry?.path());
+    }
+    for path in sources {
+        let texts = match path.extension().and_then(|extension| extension.to_str()) {
+            Some("md") => code_blocks(&fs::read_to_string(&path)?, "yaml"),
+            Some("yaml") => vec![fs::read_to_string(&path)?],
+            _ => continue,
+        };
+        for text in texts {
+            let file = SourceFile { name: path.display().to_string(), text };
+            // The manual also has other YAML, such as Helm values and parts of documents.
+            let Ok(parsed) = config::parse(std::slice::from_ref(&file)) else { continue };
+            let printed: Vec<String> =
+                parsed.iter().filter_map(|it| config::to_json(&it.document)).collect();
+            files
+                .push(serde_json::json!({ "file": file.name, "yaml": file.text, "json": printed }));
         }
     }
     Ok(fs::write(folder.join("documents.json"), serde_json::to_string(&files)?)?)

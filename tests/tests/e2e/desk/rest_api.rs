@@ -7,7 +7,7 @@ mod planning;
 mod schema_validator;
 mod token_scopes;
 
-use std::{fs, path::Path, process::Command, sync::Arc, time::Duration};
+use std::{fs, process::Command, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
@@ -24,7 +24,7 @@ use tests::{
     processes::{
         cli_runner::combined_output,
         dev_cluster::{DevCluster, DevClusterOptions, binary},
-        doc_command_runner::{DocCommandShell, steps},
+        doc_command_runner::{DocCommandShell, read_page, section, steps},
     },
     servers::{
         mock_crm::MockCrm,
@@ -777,14 +777,13 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 
 #[test]
 fn examples_in_the_manual_work() -> anyhow::Result<()> {
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    let mut pages = String::new();
-    for page in ["http-api", "api-retries", "change-feed", "scim", "api-tokens", "business-units"] {
-        pages += &fs::read_to_string(docs.join(format!("{page}.md")))?;
+    let mut pages = read_page("guides/integrators/http-api.md")?;
+    let exports = read_page("guides/integrators/contact-reports.md")?;
+    pages += section(&exports, "Copy contacts into another system")?;
+    for page in ["security/scim", "integrators/api-tokens", "managers/business-units"] {
+        pages += &read_page(&format!("guides/{page}.md"))?;
     }
-    let tenants = fs::read_to_string(docs.join("tenants.md"))?;
-    let deletion = tenants.split("\n## ").find(|it| it.starts_with("Delete a tenant"));
-    pages += deletion.context("tenants.md has no such section")?;
+    pages += section(&read_page("guides/security/tenants.md")?, "Delete a tenant")?;
 
     let binary = binary("cordboard")?;
     let mut shell =

@@ -1,6 +1,6 @@
 //! Tests the manual's pages on planning, and what each user may see and change.
 
-use std::{fs, path::Path, process::Command};
+use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 use serde_json::json;
@@ -8,7 +8,7 @@ use tests::{
     http_client,
     processes::{
         dev_cluster::{DevCluster, DevClusterOptions, binary},
-        doc_command_runner::{DocCommandShell, steps},
+        doc_command_runner::{DocCommandShell, read_page, steps},
     },
 };
 
@@ -43,9 +43,8 @@ $ grep -x ready dev.log
 $ cordctl() { command cordctl --dev dev \"$@\"; }
 ```\n"
         .to_owned();
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    for page in ["forecasts.md", "shifts.md", "staffing-plans.md"] {
-        pages += &fs::read_to_string(docs.join(page))?;
+    for page in ["forecasts", "planning", "staffing-plans"] {
+        pages += &read_page(&format!("guides/analysts/{page}.md"))?;
     }
     let binary = binary("cordboard")?;
     let mut shell =

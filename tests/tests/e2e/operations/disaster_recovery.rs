@@ -162,7 +162,9 @@ impl Site {
         fs::write(shell.dir().join("vault/smpp-password"), SMPP_PASSWORD)?;
         Ok(Self {
             shell,
-            runbook: DocumentationPage::read("disaster-recovery.md")?,
+            // `make k8s` runs the sections about Kubernetes.
+            runbook: DocumentationPage::read("guides/sres/backup.md")?
+                .between("Recover from the loss of a site", "Back up on Kubernetes")?,
             fixture,
             database,
         })
@@ -259,12 +261,8 @@ impl Site {
         Ok(())
     }
 
-    /// `make k8s` runs the sections about Kubernetes, which come last.
     fn check_every_command_has_run(&self) -> anyhow::Result<()> {
-        let is_kubernetes = |line: &str| line.starts_with("## ") && line.ends_with("on Kubernetes");
-        let kubernetes = self.runbook.text.lines().position(is_kubernetes).unwrap_or(usize::MAX);
-        let missed: Vec<_> =
-            self.runbook.pending.iter().filter(|step| step.line <= kubernetes).collect();
+        let missed = &self.runbook.pending;
         ensure!(missed.is_empty(), "the test does not run these commands: {missed:?}");
         Ok(())
     }

@@ -14,40 +14,36 @@ use tests::{
     fixtures::call_fixture::CallFixture,
     phones::sip_test_phone::TestPhoneCall,
     port_reservation::ReservedPortRange,
-    processes::dev_cluster::{DevCluster, DevClusterOptions},
+    processes::{
+        dev_cluster::{DevCluster, DevClusterOptions},
+        doc_command_runner::{manual_files, read_page},
+    },
 };
 
 /// The terms that users search for, grouped by the file in `docs/` that must mention them.
 const TERMS: [(&str, &[&str]); 15] = [
-    ("ivr.md", &["IVR", "DTMF", "TTS", "text-to-speech", "CSAT"]),
-    ("voicemail.md", &["voicemail"]),
-    ("routing.md", &["ACD", "ACW", "after-call work", "RONA"]),
-    ("statistics.md", &["SLA", "ASA", "AHT", "occupancy"]),
-    ("records.md", &["CDR", "call detail record"]),
-    ("desk.md", &["disposition", "WebRTC"]),
-    ("phones.md", &["BLF", "MWI"]),
-    ("trunks.md", &["DID", "caller ID"]),
-    ("transports.md", &["NAT", "load balancer"]),
-    ("media.md", &["music on hold"]),
-    ("voice-bots.md", &["voice bot"]),
-    ("sso.md", &["SSO", "OIDC"]),
-    ("security.md", &["RBAC", "CA", "unencrypted"]),
-    ("high-availability.md", &["HA", "high availability", "failover", "quorum", "bootstrap"]),
-    ("upgrade.md", &["cluster version"]),
+    ("reference/ivr.md", &["IVR", "DTMF", "TTS", "text-to-speech", "CSAT"]),
+    ("guides/managers/voicemail.md", &["voicemail"]),
+    ("concepts/routing.md", &["ACD", "ACW", "after-call work", "RONA"]),
+    ("concepts/statistics.md", &["SLA", "ASA", "AHT", "occupancy"]),
+    ("reference/records.md", &["CDR", "call detail record"]),
+    ("guides/agents/desk.md", &["disposition", "WebRTC"]),
+    ("guides/agents/phones.md", &["BLF", "MWI"]),
+    ("guides/telephony/trunks.md", &["DID", "caller ID"]),
+    ("guides/telephony/media.md", &["NAT", "load balancer"]),
+    ("guides/telephony/media.md", &["music on hold"]),
+    ("guides/integrators/voice-bots.md", &["voice bot"]),
+    ("guides/security/sso.md", &["SSO", "OIDC"]),
+    ("guides/security/security.md", &["RBAC", "CA", "unencrypted"]),
+    (
+        "concepts/high-availability.md",
+        &["HA", "high availability", "failover", "quorum", "bootstrap"],
+    ),
+    ("guides/sres/upgrade.md", &["cluster version"]),
 ];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
-}
-
-/// Returns the path and text of the README and of each Markdown file in `docs/`.
-fn pages() -> anyhow::Result<Vec<(PathBuf, String)>> {
-    let mut paths = vec![root().join("README.md")];
-    for entry in fs::read_dir(root().join("docs"))? {
-        paths.push(entry?.path());
-    }
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
-    paths.into_iter().map(|path| Ok((path.clone(), fs::read_to_string(path)?))).collect()
 }
 
 fn link_targets(page: &str) -> impl Iterator<Item = &str> {
@@ -67,10 +63,11 @@ fn has_anchor(page: &str, anchor: &str) -> bool {
 }
 
 #[test]
-fn every_link_resolves_and_the_index_lists_every_page() -> anyhow::Result<()> {
-    let pages = pages()?;
-    for (path, page) in &pages {
-        for target in link_targets(page) {
+fn every_link_resolves() -> anyhow::Result<()> {
+    let top_level = ["README", "ARCHITECTURE", "CHANGELOG", "CONTRIBUTING", "SECURITY"];
+    let top_level = top_level.map(|name| root().join(name).with_extension("md"));
+    for path in manual_files()?.iter().chain(&top_level) {
+        for target in link_targets(&fs::read_to_string(path)?) {
             let (file, anchor) = target.split_once('#').unwrap_or((target, ""));
             let file = if file.is_empty() { path.clone() } else { path.with_file_name(file) };
             let resolves = file.exists()
@@ -78,12 +75,44 @@ fn every_link_resolves_and_the_index_lists_every_page() -> anyhow::Result<()> {
             ensure!(resolves, "{}: broken link to {target}", path.display());
         }
     }
+    Ok(())
+}
 
-    let index = fs::read_to_string(root().join("docs/README.md"))?;
-    for (path, _) in &pages {
-        let name = path.file_name().context("the page's path has no file name")?;
-        let is_listed = name == "README.md" || link_targets(&index).any(|target| name == target);
-        ensure!(is_listed, "docs/README.md does not list {}", name.display());
+#[test]
+fn every_page_is_in_the_contents_and_every_guide_on_a_short_path() -> anyhow::Result<()> {
+    let contents = read_page("SUMMARY.md")?;
+    for file in manual_files()? {
+        let path = file.strip_prefix(root().join("docs"))?;
+        if path.starts_with("adr") || path == "SUMMARY.md" {
+            continue;
+        }
+        let is_listed = link_targets(&contents).any(|target| path == target);
+        ensure!(is_listed, "docs/SUMMARY.md does not list {}", path.display());
+
+        if path.starts_with("guides") && !path.ends_with("README.md") {
+            let steps = fs::read_to_string(file.with_file_name("README.md"))?;
+            let is_on_path = link_targets(&steps).any(|target| path.ends_with(target));
+            ensure!(is_on_path, "the README beside {} does not list it", path.display());
+            ensure!(link_targets(&steps).count() <= 10, "merge {} with another", path.display());
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn only_the_upgrade_guide_speaks_of_releases() -> anyhow::Result<()> {
+    let docs = root().join("docs");
+    let is_guide =
+        |file: &PathBuf| ["tutorials", "guides"].iter().any(|it| file.starts_with(docs.join(it)));
+    for file in
+        manual_files()?.into_iter().filter(is_guide).filter(|it| !it.ends_with("upgrade.md"))
+    {
+        // A command's output may name a version.
+        let page = fs::read_to_string(&file)?.to_lowercase().replace('\n', " ");
+        let prose: String = page.split("```").step_by(2).collect();
+        for phrase in ["cluster version", "previous release", "earlier release"] {
+            ensure!(!prose.contains(phrase), "{} mentions the {phrase}", file.display());
+        }
     }
     Ok(())
 }
@@ -111,7 +140,7 @@ fn index_of_design_decisions_lists_each_once() -> anyhow::Result<()> {
 #[test]
 fn standard_terms_lead_to_their_pages() -> anyhow::Result<()> {
     for (name, terms) in TERMS {
-        let page = fs::read_to_string(root().join("docs").join(name))?;
+        let page = read_page(name)?;
         for term in terms {
             ensure!(
                 page.contains(term) || page.to_lowercase().contains(term),

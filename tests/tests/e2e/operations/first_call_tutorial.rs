@@ -23,7 +23,7 @@ $ cordctl flow try main-menu --dtmf 1
 #[test]
 fn first_call_tutorial_works_as_documented() -> anyhow::Result<()> {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    let page = fs::read_to_string(docs.join("first-call.md"))?;
+    let page = fs::read_to_string(docs.join("tutorials/first-call.md"))?;
     let binary = binary("cordboard")?;
     let mut shell =
         DocCommandShell::open(binary.parent().context("the binary has no parent directory")?, &[])?;
@@ -52,7 +52,7 @@ fn first_call_tutorial_works_as_documented() -> anyhow::Result<()> {
         shell.run_step(&step)?;
     }
 
-    let ivr_page = fs::read_to_string(docs.join("ivr.md"))?;
+    let ivr_page = fs::read_to_string(docs.join("reference/ivr.md"))?;
     fs::write(dir.join("ivr.yaml"), first_block(&ivr_page, "yaml")?)?;
     for step in steps(IVR_COMMANDS)? {
         shell.run_step(&step)?;

@@ -2,12 +2,10 @@
 //! commands against a real cluster and checking the output. The test causes the failures that the
 //! runbooks deal with, and provides stand-ins for `ssh` and systemd.
 
-use std::{fs, path::Path};
-
 use anyhow::{Context as _, ensure};
 use tests::processes::{
     dev_cluster::binary,
-    doc_command_runner::{DocCommandShell, DocumentedCommand, steps},
+    doc_command_runner::{DocCommandShell, DocumentedCommand, read_page, steps},
 };
 
 /// The IP addresses of the example machines in `docs/guides/sres/runbooks.md`. The test assigns all of them to
@@ -200,10 +198,20 @@ pub(crate) struct DocumentationPage {
 
 impl DocumentationPage {
     pub(crate) fn read(name: &'static str) -> anyhow::Result<Self> {
-        let text =
-            fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(name))?;
+        let text = read_page(name)?;
         let pending = steps(&text)?;
         Ok(Self { name, text, pending })
+    }
+
+    /// Keeps the commands from one `##` heading up to another, because other tests run the rest.
+    pub(crate) fn between(mut self, first: &str, end: &str) -> anyhow::Result<Self> {
+        let line_of = |heading: &str| {
+            let line = self.text.lines().position(|it| it.strip_prefix("## ") == Some(heading));
+            line.with_context(|| format!("{} has no heading {heading:?}", self.name))
+        };
+        let lines = line_of(first)?..line_of(end)?;
+        self.pending.retain(|step| lines.contains(&step.line));
+        Ok(self)
     }
 
     /// Runs the commands between this heading and the next heading of any level.
@@ -237,9 +245,10 @@ fn run_script(shell: &mut DocCommandShell, transcript: &str) -> anyhow::Result<(
 
 #[test]
 fn runbooks_work_as_documented() -> anyhow::Result<()> {
-    let mut runbooks = DocumentationPage::read("runbooks.md")?;
-    let mut upgrade = DocumentationPage::read("upgrade.md")?;
-    let mut backup = DocumentationPage::read("backup.md")?;
+    let mut runbooks = DocumentationPage::read("guides/sres/runbooks.md")?;
+    let mut upgrade = DocumentationPage::read("guides/sres/upgrade.md")?;
+    let mut backup = DocumentationPage::read("guides/sres/backup.md")?
+        .between("Take a backup", "Recover from the loss of a site")?;
     let binary = binary("cordboard")?;
     let shell = &mut DocCommandShell::open(
         binary.parent().context("the binary has no parent folder")?,

@@ -1,6 +1,6 @@
 //! Downloads a recording as WAV and through links, as `docs/guides/integrators/contact-reports.md` describes.
 
-use std::{fs, net::SocketAddr, path::Path};
+use std::{fs, net::SocketAddr};
 
 use anyhow::{Context as _, ensure};
 use serde_json::Value;
@@ -9,7 +9,7 @@ use tests::{
     http_client,
     processes::{
         dev_cluster::{DevCluster, binary},
-        doc_command_runner::{DocCommandShell, steps},
+        doc_command_runner::{DocCommandShell, read_page, section, steps},
     },
 };
 
@@ -85,14 +85,15 @@ fn recording_is_served_as_wav_and_by_links_until_they_end() -> anyhow::Result<()
 
 /// Runs the manual's commands, checks their WAV file with sox, and returns it.
 fn follow_manual(desk: SocketAddr, token: &str, recording: &Value) -> anyhow::Result<Vec<u8>> {
-    let page =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/integrators/contact-reports.md");
+    let page = read_page("guides/integrators/contact-reports.md")?;
     let programs = binary("cordboard")?;
     let mut shell = DocCommandShell::open_on_loopback(programs.parent().context("no folder")?)?;
     let call = &recording["call_id"];
     shell
         .run(&format!("export no_proxy=127.0.0.1 DESK=http://{desk} TOKEN={token} CALL={call}"))?;
-    steps(&fs::read_to_string(page)?)?.iter().try_for_each(|step| shell.run_step(step))?;
+    steps(section(&page, "Download recordings and link to them")?)?
+        .iter()
+        .try_for_each(|step| shell.run_step(step))?;
 
     let samples = recording["duration_ms"].as_u64().context("there is no duration")? * 16;
     let (status, report) = shell.run("sox -V2 call.wav -n stat 2>&1")?;

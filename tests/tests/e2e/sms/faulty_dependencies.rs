@@ -266,7 +266,7 @@ fn sms_sessions_leave_a_worker_that_cannot_resolve_their_providers() -> anyhow::
     let mut centre = Centre::start(options)?;
 
     machines.delay_lookups("w1", -1)?;
-    let providers = examples("sms.md", &centre.carrier, centre.desk)?;
+    let providers = examples(&super::provider_guide()?, &centre.carrier, centre.desk)?;
     let providers = providers.replace("127.0.0.1", "localhost").replace("name: web", "name: named");
     centre.cluster.apply(&providers)?;
     let failing =

@@ -8,7 +8,10 @@ use serde_json::{Value, json};
 use tests::{
     condition_polling::{hold_for, wait_for},
     fixtures::conversation_fixture::{ConversationClient, texts},
-    processes::dev_cluster::DevClusterOptions,
+    processes::{
+        dev_cluster::DevClusterOptions,
+        doc_command_runner::{read_page, section},
+    },
 };
 
 use super::{ADA, BOB, CALLBACK_KEY, Centre, THROTTLED, UNDELIVERABLE, column, examples, one_node};
@@ -18,7 +21,8 @@ const HTTP_INBOX: &str =
 
 fn start(options: DevClusterOptions) -> anyhow::Result<(Centre, ConversationClient)> {
     let centre = Centre::start(options)?;
-    let documents = examples("sms-inbox.md", &centre.carrier, centre.desk)?;
+    let guide = read_page("guides/channels/sms.md")?;
+    let documents = examples(section(&guide, "Two-way SMS")?, &centre.carrier, centre.desk)?;
     let port = centre.carrier.smpp_port;
     let provider = format!(
         "{{ kind: SmsProvider, name: carrier, sender: '+4930555000', other_senders: ['+4930555009'], \

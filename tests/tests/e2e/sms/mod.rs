@@ -6,7 +6,7 @@ mod inboxes;
 mod installation;
 mod opt_outs;
 
-use std::{fs, net::SocketAddr, path::Path, time::Duration};
+use std::{fs, net::SocketAddr, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use history_db::testing::TestDatabase;
@@ -15,7 +15,10 @@ use tests::{
     condition_polling::{hold_for, wait_for},
     http_client,
     phones::test_caller::TestCaller,
-    processes::dev_cluster::{DevCluster, DevClusterOptions},
+    processes::{
+        dev_cluster::{DevCluster, DevClusterOptions},
+        doc_command_runner::{read_page, section},
+    },
     servers::sms_carrier::SmsCarrier,
 };
 
@@ -65,7 +68,7 @@ impl Centre {
         }
         let desk = cluster.desk()?;
         let config = CONFIG.replace("RECEIVER", &carrier.http.to_string());
-        let config = format!("{config}---\n{}", examples("sms.md", &carrier, desk)?);
+        let config = format!("{config}---\n{}", examples(&provider_guide()?, &carrier, desk)?);
         // An embedded worker may not have reached its database yet.
         wait_for("the configuration is applied", || cluster.apply(&config).ok())
             .or_else(|_| cluster.apply(&config))?;
@@ -130,10 +133,14 @@ impl Centre {
     }
 }
 
-/// Returns the documents on a page of the manual, with loopback addresses.
+/// The part of the SMS guide that connects the providers.
+fn provider_guide() -> anyhow::Result<String> {
+    let page = read_page("guides/channels/sms.md")?;
+    Ok(page.replace(section(&page, "Two-way SMS")?, ""))
+}
+
+/// Returns the documents in a part of the manual, with loopback addresses.
 fn examples(page: &str, carrier: &SmsCarrier, desk: SocketAddr) -> anyhow::Result<String> {
-    let page =
-        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(page))?;
     let examples = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next());
     let documents = examples
         .collect::<Vec<_>>()

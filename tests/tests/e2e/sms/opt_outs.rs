@@ -4,6 +4,7 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
+use tests::processes::doc_command_runner::read_page;
 
 use super::*;
 
@@ -154,7 +155,7 @@ fn reply_through_smpp(centre: &Centre) -> anyhow::Result<()> {
     centre.wait(&centre.send_through("carrier", "+4915112340021")?, "/state", "delivered")?;
     let binds = || Some(carrier.log("sessions").ok()?.iter().filter(|it| *it == "bind").count());
     let binds_before = binds();
-    cluster.apply(&examples("sms-opt-outs.md", carrier, *desk)?)?;
+    cluster.apply(&examples(&read_page("guides/campaigns/sms-opt-outs.md")?, carrier, *desk)?)?;
     wait_for("the provider binds again", || (binds() > binds_before).then_some(()))?;
     centre.wait(&centre.send_through("carrier", "+4915112340021")?, "/state", "delivered")?;
 

@@ -5,8 +5,8 @@ use std::{cell::Cell, collections::BTreeMap, time::Duration};
 use clap::Args;
 use health::{DependencyKind, checks::Check, state_name};
 use proto::v1::{
-    CheckResult, CheckStatus, DependencyState, DependencyStatus, RunChecksRequest,
-    doctor_client::DoctorClient,
+    CheckResult, CheckStatus, DependencyState, DependencyStatus, GetDocumentsRequest,
+    RunChecksRequest, admin_client::AdminClient, doctor_client::DoctorClient, document::Kind,
 };
 use tokio::time::timeout;
 use tokio_stream::StreamExt as _;
@@ -49,6 +49,8 @@ cordctl doctor
 cordctl doctor --strict -o json                         # in a deployment pipeline
 ";
 
+const CHECKS_IN_MANUAL: &str =
+    "For each check, see docs/guides/sres/troubleshooting.md#what-is-checked";
 /// The time for the results. It exceeds the sum of the node's own time limits.
 const RESULTS_TIMEOUT: Duration = Duration::from_secs(45);
 /// A dependency that has not been used for this long may have been repaired since it failed.
@@ -65,11 +67,16 @@ pub(crate) async fn run(
     output: OutputRenderer,
 ) -> Result<String, CliError> {
     let mut checks = fetch(cluster).await?;
+    let mut desk_url = None;
     // If the cluster cannot report its status, the checks already say why.
     if let Ok(status) = status_command::fetch(cluster).await {
         let known = status.dependencies.iter().filter_map(|it| known_failure(it, status.at_ms));
         let missed: Vec<_> = known.filter(|failure| !is_reported(failure, &checks)).collect();
         checks.extend(missed);
+        desk_url = fetch_desk_url(cluster).await;
+    }
+    for check in &mut checks {
+        check.remedy = link_to_manual(&check.remedy, desk_url.as_deref());
     }
 
     let count = |status| checks.iter().filter(|check| check.status() == status).count();
@@ -86,7 +93,7 @@ pub(crate) async fn run(
         ok = is_ok, failures = failures as u64, warnings = warnings as u64, checks = checks,
     };
     let data = output.show(&json, |page| {
-        draw(page, &checks);
+        draw(page, &checks, desk_url.as_deref());
         if is_ok {
             page.line("");
             page.line(&summary);
@@ -126,6 +133,23 @@ async fn fetch(cluster: &mut ClusterConnection) -> Result<Vec<CheckResult>, CliE
     };
     let tried = vec![format!("  the node failed during the checks: {why}")];
     Err(CliError::Unreachable { what: WHAT.to_owned(), tried, answered: true })
+}
+
+/// Returns the `public_url` of the default tenant, or else of another.
+async fn fetch_desk_url(cluster: &mut ClusterConnection) -> Option<String> {
+    let request = GetDocumentsRequest { kind: "Centre".to_owned(), name: String::new() };
+    let centres = cluster.send("doctor", request, AdminClient::get_documents).await.ok()?.documents;
+    let urls = centres.into_iter().filter_map(|document| match document.kind? {
+        Kind::Centre(it) if !it.public_url.is_empty() => Some((document.tenant, it.public_url)),
+        _ => None,
+    });
+    urls.min().map(|(_, url)| url)
+}
+
+/// Turns each path of a page in a text into its URL at the desk, which serves the manual.
+fn link_to_manual(text: &str, desk_url: Option<&str>) -> String {
+    let Some(desk_url) = desk_url else { return text.to_owned() };
+    text.replace(" docs/", &format!(" {}/docs/", desk_url.trim_end_matches('/')))
 }
 
 fn is_unknown_method(status: &Status) -> bool {
@@ -177,7 +201,7 @@ fn is_reported(failure: &CheckResult, checks: &[CheckResult]) -> bool {
     })
 }
 
-fn draw(page: &mut TextOutputBuffer, checks: &[CheckResult]) {
+fn draw(page: &mut TextOutputBuffer, checks: &[CheckResult], desk_url: Option<&str>) {
     let rows = checks.iter().map(|it| {
         let status = state_cell(status_name(it.status()));
         [status, text_cell(title(it)), text_cell(&it.process), text_cell(&it.message)]
@@ -190,15 +214,21 @@ fn draw(page: &mut TextOutputBuffer, checks: &[CheckResult]) {
         let processes = remedies.entry((title(check), &check.remedy)).or_default();
         processes.extend(Some(check.process.as_str()).filter(|process| !process.is_empty()));
     }
-    if !remedies.is_empty() {
-        page.line("");
-        page.line("What to do:");
+    if remedies.is_empty() {
+        return;
     }
+
+    page.line("");
+    page.line("What to do:");
     for ((title, remedy), processes) in remedies {
         match processes.is_empty() {
             true => page.line(format_args!("- {title}: {remedy}")),
             false => page.line(format_args!("- {title} ({}): {remedy}", processes.join(", "))),
         }
+    }
+    page.line(link_to_manual(CHECKS_IN_MANUAL, desk_url));
+    if desk_url.is_none() {
+        page.line("The web application serves the manual at /docs.");
     }
 }
 

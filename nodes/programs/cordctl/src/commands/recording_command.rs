@@ -109,7 +109,7 @@ pub(crate) enum RecordingCommand {
     },
     /// Release one legal hold. After the last, a recording that has expired or been erased is deleted.
     ///
-    /// JSON output is an object with the recording's `id` and the field `done`.
+    /// JSON output is an object with the recording's `id`, the field `done`, and the `legal_holds` that remain.
     Release {
         #[command(flatten)]
         recording: RecordingId,

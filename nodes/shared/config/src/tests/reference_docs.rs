@@ -64,12 +64,19 @@ fn the_examples_of_the_configuration_guide_are_one_valid_centre() {
     assert_eq!(again.upserts, [], "{yaml}");
 }
 
-/// Returns each YAML code block of a Markdown file in `docs/` as a source file.
-fn examples(page: &str) -> Vec<SourceFile> {
+/// Returns each YAML code block of a Markdown file in `docs/` as a source file. `PAGE#HEADING` selects
+/// those from a heading on, and `PAGE<HEADING` those before it.
+fn examples(selection: &str) -> Vec<SourceFile> {
+    let (page, heading) = selection.split_once(['#', '<']).unwrap_or((selection, ""));
     let text =
         fs::read_to_string(path_of(page)).unwrap_or_else(|error| panic!("docs/{page}: {error}"));
+    let heading =
+        (1..).zip(text.lines()).find(|(_, line)| line.strip_prefix("## ") == Some(heading));
+    let heading_line = heading.map_or(0, |(number, _)| number);
+
     yaml_blocks(&text)
         .iter()
+        .filter(|(line, _)| (*line < heading_line) == selection.contains('<'))
         .map(|(line, text)| file(&format!("{page}, block at line {line}"), text))
         .collect()
 }
@@ -80,7 +87,7 @@ fn path_of(page: &str) -> std::path::PathBuf {
 
 #[test]
 fn the_examples_of_the_routing_guide_are_one_valid_centre() {
-    let files = examples("routing.md");
+    let files = examples("concepts/routing.md");
     assert!(files.len() > 10);
     let plan = check(&[], &files)
         .map_err(|errors| errors.iter().map(format_error).collect::<Vec<_>>().join("\n"));
@@ -91,30 +98,30 @@ fn the_examples_of_the_routing_guide_are_one_valid_centre() {
 fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages() {
     let is_reference = |error: &DocumentError| error.message.ends_with("\" does not exist");
     for (page, is_complete) in [
-        ("ivr.md", true),
-        ("expressions.md", true),
-        ("switches.md", true),
-        ("text-flows.md", true),
-        ("speech.md", true),
-        ("speech-slots.md", true),
-        ("voicemail.md", true),
-        ("call-monitoring.md", true),
-        ("staffing.md", true),
-        ("business-units.md", true),
-        ("channel-routing.md", true),
-        ("queue-alerts.md", true),
-        ("recording.md", true),
-        ("compliance.md", true),
-        ("machine-detection.md", false),
-        ("from-asterisk.md", true),
-        ("sso.md", true),
-        ("email-inbox.md", true),
-        ("campaigns.md", false),
-        ("campaign-regulations.md", false),
-        ("campaign-compliance.md", true),
-        ("lookups.md", false),
-        ("quality.md", false),
-        ("voice-bots.md", false),
+        ("reference/ivr.md<HTTP lookups (CRM integration)", true),
+        ("reference/ivr.md#HTTP lookups (CRM integration)", false),
+        ("reference/expressions.md", true),
+        ("guides/managers/phone-numbers.md", true),
+        ("guides/channels/text-flows.md", true),
+        ("guides/ivr/speech.md", true),
+        ("guides/ivr/speech-slots.md", true),
+        ("guides/managers/voicemail.md", true),
+        ("guides/supervisors/call-monitoring.md", true),
+        ("guides/supervisors/staffing.md", true),
+        ("guides/managers/business-units.md", true),
+        ("concepts/channel-routing.md", true),
+        ("guides/supervisors/queue-alerts.md", true),
+        ("guides/managers/recording.md", true),
+        ("guides/compliance/compliance.md", true),
+        ("tutorials/from-asterisk.md", true),
+        ("guides/security/sso.md", true),
+        ("guides/channels/email-inbox.md", true),
+        ("guides/campaigns/campaigns.md<Answering machine detection", false),
+        ("guides/campaigns/campaigns.md#Answering machine detection", false),
+        ("guides/campaigns/campaign-compliance.md<US and UK rules for campaigns", true),
+        ("guides/campaigns/campaign-compliance.md#US and UK rules for campaigns", false),
+        ("guides/supervisors/quality.md", false),
+        ("guides/integrators/voice-bots.md", false),
     ] {
         let files = examples(page);
         assert!(!files.is_empty(), "{page} has no example");
@@ -200,7 +207,7 @@ fn assert_generated(page: &str, expected: &str) {
 
 #[test]
 fn the_configuration_reference_is_up_to_date() {
-    assert_generated("configuration-reference.md", &config_reference_page::page());
+    assert_generated("reference/configuration-reference.md", &config_reference_page::page());
     assert_generated(
         "../nodes/desk/pages/config/schema.json",
         &config_reference_page::form_schema(),
@@ -209,7 +216,7 @@ fn the_configuration_reference_is_up_to_date() {
 
 #[test]
 fn the_record_reference_is_up_to_date() {
-    assert_generated("records.md", &cdr_reference_page::page());
+    assert_generated("reference/records.md", &cdr_reference_page::page());
 }
 
 /// Checks that `docs/reference/configuration-reference.md` mentions every YAML key that the parser accepts.

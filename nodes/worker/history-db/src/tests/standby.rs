@@ -17,7 +17,6 @@ use crate::{
 };
 
 const PAGE: &str = include_str!("../../../../../docs/guides/storage/database-recovery.md");
-const RECOVERY_PAGE: &str = include_str!("../../../../../docs/guides/storage/database-recovery.md");
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 /// Only the page's own rule lets a standby connect.
 const CLIENT_RULES: &str = "host all all all trust\n";
@@ -29,7 +28,9 @@ struct Page {
 }
 
 impl Page {
-    fn read(text: &'static str) -> Self {
+    fn read(heading: &str) -> Self {
+        let text =
+            PAGE.split("\n## ").find(|it| it.starts_with(heading)).expect("the section exists");
         let examples = text.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
         Self { examples: examples.collect(), replacements: Vec::new() }
     }
@@ -100,7 +101,7 @@ fn call_batch(number: u64) -> StoreHistoryTask {
 #[tokio::test]
 async fn the_manuals_synchronous_standby_loses_no_commit() {
     let mut primary = start_primary();
-    let mut page = Page::read(PAGE);
+    let mut page = Page::read("PostgreSQL with a standby");
     let ca_file = primary.folder().join("data/server.crt").display().to_string();
     page.replacements.push(("/etc/ssl/certs/database-ca.crt", ca_file));
     page.replacements.push(("db1.example.com", primary.address().to_string()));
@@ -161,7 +162,8 @@ async fn the_manuals_synchronous_standby_loses_no_commit() {
 #[tokio::test]
 async fn the_manuals_recovery_undoes_a_mistake_but_no_opt_out() {
     let mut primary = TestDatabase::postgres();
-    let (mut page, archive) = (Page::read(RECOVERY_PAGE), primary.folder().join("archive"));
+    let (mut page, archive) =
+        (Page::read("Point-in-time recovery"), primary.folder().join("archive"));
     run(Command::new("mkdir").args(["-p", "-m", "777"]).arg(archive.join("wal")));
     page.replacements.push(("/mnt/backups", archive.display().to_string()));
     run(&mut shell(&primary, &page.take("archive_mode")));

@@ -50,7 +50,7 @@ fn rehearsal_takes_calls_but_contacts_nobody_and_deletes_nothing() -> anyhow::Re
     outside.take_contacts();
     let contacted = site.fixture.contacted()?;
 
-    DocumentationPage::read("restore-rehearsal.md")?.run(&mut site.shell, "Start a rehearsal")?;
+    DocumentationPage::read("guides/sres/backup.md")?.run(&mut site.shell, "Start a rehearsal")?;
     site.output_of(SET_SECRETS)?;
     for heading in [
         "2. Take calls again",
