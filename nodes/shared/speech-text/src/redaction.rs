@@ -59,11 +59,16 @@ pub fn redact(dialogue: &[Utterance<'_>], language: &str, kept: KeptNumbers) -> 
     let tokens = tokenize(dialogue, language);
     let numbers = numbers::find(&tokens);
     let cues = topics::find(&tokens);
-    let sensitive = rules::sensitive_numbers(&tokens, &numbers, &cues, kept);
+    let is_sensitive = rules::sensitive_numbers(&tokens, &numbers, &cues, kept);
 
     let mut ranges = vec![Vec::new(); dialogue.len()];
-    for number in sensitive {
-        ranges[tokens[number.tokens.start].utterance].push(number.bytes.clone());
+    let decided = Vec::from_iter(numbers.iter().zip(is_sensitive));
+    let groups =
+        decided.chunk_by(|(first, _), (next, _)| numbers::may_be_one(&tokens, first, next));
+    for group in groups.filter(|group| group.iter().any(|(_, is_sensitive)| *is_sensitive)) {
+        let (first, last) = (group[0].0, group[group.len() - 1].0);
+        ranges[tokens[first.tokens.start].utterance]
+            .push(numbers::possible_bytes(&tokens, first, last));
     }
     dialogue
         .iter()

@@ -11,8 +11,7 @@ use std::sync::Arc;
 use api_types::worker_tasks::assist::Request;
 use history_db::Database;
 use proto::v1::{
-    AssistResult, AssistTask, Dialogue, ReviewSummaryRequest, TaskFailure, assist_task::Operation,
-    task_failure::Reason,
+    AssistResult, AssistTask, Dialogue, TaskFailure, assist_task::Operation, task_failure::Reason,
 };
 use speech_text::{KeptNumbers, Utterance, redact};
 use tokio::task::spawn_blocking;
@@ -61,10 +60,16 @@ impl Assistant {
                 let dialogue = redacted(request.dialogue).await?;
                 let prompt = Prompt::new(&dialogue, &request.dispositions, &request.language);
                 let answer = model.complete(&prompt).await.map_err(failure)?;
-                responder.reply(Some(prompt.parse(&answer).map_err(failure)?))
+                let mut summary = prompt.parse(&answer).map_err(failure)?;
+                let statements =
+                    [&mut summary.reason, &mut summary.outcome, &mut summary.follow_up];
+                remove_card_data(statements.into_iter().flatten().map(|it| &mut it.text));
+                responder.reply(Some(summary))
             }
             Some(Request::ReviewSummary(mut review, _)) => {
-                review.request.iter_mut().for_each(remove_card_data);
+                if let Some(it) = &mut review.request {
+                    remove_card_data([&mut it.reason, &mut it.outcome, &mut it.follow_up]);
+                }
                 let task = AssistTask {
                     operation: Some(Operation::ReviewSummary(review)),
                     ..task.clone()
@@ -77,11 +82,14 @@ impl Assistant {
     }
 }
 
-fn remove_card_data(review: &mut ReviewSummaryRequest) {
-    // One field can announce what the next one has.
-    let texts = [&mut review.reason, &mut review.outcome, &mut review.follow_up];
-    let statements =
-        texts.each_ref().map(|text| Utterance { is_agent: true, text, lacks_context: false });
+/// Redacts a summary's fields together, because one can announce what the next one has.
+fn remove_card_data<'a>(texts: impl IntoIterator<Item = &'a mut String>) {
+    let texts = Vec::from_iter(texts);
+    let statements = Vec::from_iter(texts.iter().map(|text| Utterance {
+        is_agent: true,
+        text,
+        lacks_context: false,
+    }));
     let redacted = redact(&statements, "", KeptNumbers { phone: true, order: true });
     texts.into_iter().zip(redacted).for_each(|(text, redacted)| *text = redacted);
 }

@@ -95,6 +95,7 @@ fn summary_reply() -> SttReply {
     let answer = json!({
         "reason": {"text": "Wants a <b>refund</b>.", "turns": [1]},
         "outcome": {"text": "Refunded 250.", "turns": [1]},
+        "follow_up": {"text": "The PIN is 529.", "turns": [1]},
         "disposition": "Delivery",
     });
     SttReply::Json(json!({"choices": [{"message": {"content": answer.to_string()}}]}))
@@ -252,7 +253,7 @@ fn conversation_gets_suggestions_from_redacted_text_and_its_agent_confirms_them(
     anna.accept(&id)?;
     let replies = anna.get(&format!("/suggested-replies?conversation_id={id}"))?;
     ensure!(replies["replies"][0]["name"] == "refunds", "{replies}");
-    anna.reply(&id, "r1", "What is the security code?")?;
+    anna.reply(&id, "r1", "House 529, as it was last time. What is the security code?")?;
     api.post_message("app", "kim", "m2", "737")?;
     api.wait_until(&id, "the answer arrives", |it| it["messages"][2].is_object())?;
     anna.act(&id, "close", &json!({}))?;
@@ -272,6 +273,7 @@ fn conversation_gets_suggestions_from_redacted_text_and_its_agent_confirms_them(
         summary["reason"]["citations"] == json!([1]) && summary["outcome"].is_null(),
         "{summary}"
     );
+    ensure!(summary["follow_up"]["text"] == "The PIN is [redacted].", "{summary}");
     ensure!(
         anna.post("/summaries", &source)?["summary"] == summary
             && summary["suggested_disposition"] == "Refund"

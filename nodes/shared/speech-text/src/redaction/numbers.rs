@@ -109,6 +109,36 @@ pub(super) fn is_filler(token: &Token<'_>) -> bool {
     is_prefix || CONNECTORS.contains(&token.text) || HESITATIONS.contains(&token.text)
 }
 
+/// Returns true if a number's utterance has nothing else but fillers.
+pub(super) fn stands_alone(tokens: &[Token<'_>], number: &Number) -> bool {
+    let utterance = tokens[number.tokens.start].utterance;
+    let before =
+        tokens[..number.tokens.start].iter().rev().take_while(|it| it.utterance == utterance);
+    let after = tokens[number.tokens.end..].iter().take_while(|it| it.utterance == utterance);
+    before.chain(after).all(is_filler)
+}
+
+/// Returns true if only fillers and words such as "for" separate two numbers, which may then be one.
+pub(super) fn may_be_one(tokens: &[Token<'_>], first: &Number, next: &Number) -> bool {
+    let between = &tokens[first.tokens.end..next.tokens.start];
+    (first.kind, next.kind) == (Kind::Digits, Kind::Digits)
+        && tokens[first.tokens.start].utterance == tokens[next.tokens.start].utterance
+        && between.iter().all(|it| is_filler(it) || HOMOPHONES.contains(&it.text))
+}
+
+/// Returns the bytes from one number to another, with a word such as "for" that begins or ends the utterance.
+pub(super) fn possible_bytes(tokens: &[Token<'_>], first: &Number, last: &Number) -> Range<usize> {
+    let is_homophone = |token: &&Token<'_>| HOMOPHONES.contains(&token.text);
+    let (start, end) = (first.tokens.start, last.tokens.end);
+    let before = following(tokens, start).map(|_| &tokens[start - 1]);
+    let before = before.filter(is_homophone).filter(|_| following(tokens, start - 1).is_none());
+    let after = following(tokens, end)
+        .filter(is_homophone)
+        .filter(|_| following(tokens, end + 1).is_none());
+    before.map_or(first.bytes.start, |it| it.range.start)
+        ..after.map_or(last.bytes.end, |it| it.range.end)
+}
+
 /// Counts a number's digits, with a word such as "for" before it, which may be a misheard digit.
 pub(super) fn possible_length(tokens: &[Token<'_>], number: &Number) -> usize {
     let start = number.tokens.start;
@@ -244,10 +274,15 @@ fn cardinal(tokens: &[Token<'_>], start: usize) -> Option<Number> {
     Some(number(tokens, start..end, (thousands + u32::from(value)).to_string(), Kind::Digits))
 }
 
-/// Reads a word such as "to" that follows a single digit.
+/// Reads a word such as "to" that follows a single digit, or is a whole utterance.
 fn homophone(tokens: &[Token<'_>], index: usize, previous: Option<&Number>) -> Option<Number> {
     let follows_digit = previous.is_some_and(|it| it.tokens.end == index && it.digits.len() == 1);
-    let token = following(tokens, index).filter(|_| follows_digit)?;
+    let is_alone = following(tokens, index).is_none() && following(tokens, index + 1).is_none();
+    let token = if is_alone {
+        &tokens[index]
+    } else {
+        following(tokens, index).filter(|_| follows_digit)?
+    };
     let is_group =
         |next: &Token<'_>| next.text.len() > 1 && next.text.starts_with(char::is_numeric);
     if following(tokens, index + 1).is_some_and(is_group) {
@@ -382,5 +417,8 @@ fn is_ordinary_word(tokens: &[Token<'_>], number: &Number) -> bool {
     let is_ambiguous = |word: &Token<'_>| {
         AMBIGUOUS.contains(&word.text) || HOMOPHONES.contains(&word.text) || is_filler(word)
     };
-    words.len() <= 2 && has_other_words && words.iter().all(is_ambiguous)
+    // "One, yes" is a digit, but "oh, yes" is not.
+    let is_read_back =
+        matches!(words, [word] if word.text == "one") && stands_alone(tokens, number);
+    words.len() <= 2 && has_other_words && !is_read_back && words.iter().all(is_ambiguous)
 }

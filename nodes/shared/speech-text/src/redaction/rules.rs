@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use super::{
     KeptNumbers, Token,
-    numbers::{CARD_DIGITS_MIN, Kind, Number, is_filler, is_year},
+    numbers::{CARD_DIGITS_MIN, Kind, Number, is_filler, is_year, stands_alone},
     secret_window::{SECRET_DIGITS_MIN, SecretWindow},
     topics::{Cue, TOPIC_WORDS, Topic},
     unexplained,
@@ -30,17 +30,19 @@ struct Decisions<'a> {
     is_private: Vec<bool>,
 }
 
-/// Returns the numbers that must be redacted, in order.
-pub(super) fn sensitive_numbers<'a>(
-    tokens: &'a [Token<'a>],
-    numbers: &'a [Number],
-    cues: &'a [Cue],
+/// Returns for each number whether it must be redacted.
+pub(super) fn sensitive_numbers(
+    tokens: &[Token<'_>],
+    numbers: &[Number],
+    cues: &[Cue],
     kept: KeptNumbers,
-) -> impl Iterator<Item = &'a Number> {
-    let decisions = decide(tokens, numbers, cues, kept);
-    let is_sensitive =
-        move |index: &usize| decisions.is_card_data[*index] || decisions.is_private[*index];
-    (0..numbers.len()).filter(is_sensitive).map(|index| &numbers[index])
+) -> Vec<bool> {
+    let Decisions { is_card_data, is_private, .. } = decide(tokens, numbers, cues, kept);
+    is_card_data
+        .into_iter()
+        .zip(is_private)
+        .map(|(is_card, is_private)| is_card || is_private)
+        .collect()
 }
 
 /// Returns true if one of the numbers is part of a card number, or a secret such as a PIN.
@@ -62,17 +64,17 @@ fn decide<'a>(
     decisions.mark_card_numbers(&runs);
     decisions.mark_secrets(&runs);
     decisions.mark_repetitions();
-    unexplained::mark(tokens, numbers, cues, &mut decisions.is_private);
+    unexplained::mark(tokens, numbers, &runs, cues, &mut decisions.is_private);
     decisions.mark_undecided(&runs);
     decisions
 }
 
 /// Digits that one side said with nothing but pauses, fillers and the other side in between.
-struct Run {
+pub(super) struct Run {
     /// The indexes of its numbers.
-    numbers: Vec<usize>,
+    pub(super) numbers: Vec<usize>,
     is_agent: bool,
-    digits: String,
+    pub(super) digits: String,
     /// Its first token, and the token after its last.
     start: usize,
     end: usize,
@@ -241,8 +243,11 @@ impl Decisions<'_> {
             }
 
             let is_late_cue = |cue: &&Cue| {
+                let is_agent = self.tokens[start].source.is_agent;
                 matches!(cue.topic, Topic::Secret | Topic::Expiry)
-                    && self.tokens[cue.tokens.start].utterance == self.tokens[start].utterance
+                    && self.tokens[end..=cue.tokens.start]
+                        .iter()
+                        .all(|it| it.source.is_agent == is_agent)
             };
             let late_cue = self.cues_within(end, end + LATE_CUE_WORDS + 1).iter().find(is_late_cue);
             if let Some(cue) = late_cue.filter(|_| number.digits.len() >= SECRET_DIGITS_MIN) {
@@ -291,6 +296,8 @@ impl Decisions<'_> {
                 Kind::Amount => !is_agent && number.digits.len() >= SECRET_DIGITS_MIN,
                 // A customer may pause after each digit.
                 Kind::Digits if !is_agent && self.ends_utterance(number) => true,
+                // An agent may read each digit back.
+                Kind::Digits if stands_alone(self.tokens, number) => true,
                 // These may be the first digits of a code that ends like an ordinal: "48 21st".
                 Kind::Digits => self.numbers.get(index + 1).is_some_and(|next| {
                     next.kind == Kind::Formatted && next.tokens.start == number.tokens.end

@@ -35,6 +35,8 @@ pub(super) struct Cue {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Meaning {
     Topic(Topic),
+    /// A code of no stated kind, which is a secret only if the agent speaks of it.
+    Code,
     /// A verb such as "expires", which is about a card only if one has been mentioned.
     Expires,
     /// Something other than a card that can expire.
@@ -42,7 +44,7 @@ enum Meaning {
 }
 
 /// The phrases in the tokenizer's normal form, separated by commas.
-const PHRASES: [(Meaning, &str); 9] = [
+const PHRASES: [(Meaning, &str); 10] = [
     (
         Meaning::Topic(Topic::Card),
         "card, visa, mastercard, amex, american express, maestro, karte, kreditkarte, карта, карты, \
@@ -70,6 +72,7 @@ const PHRASES: [(Meaning, &str); 9] = [
          clave, cryptogramme, code de sécurité, au dos, code secret, code confidentiel, \
          codice di sicurezza, código de segurança, senha, beveiligingscode, pincode",
     ),
+    (Meaning::Code, "the code, that code, your code, a code"),
     (
         Meaning::Topic(Topic::Expiry),
         "expiry, expiration, exp, valid thru, good thru, good through, ablaufdatum, \
@@ -150,6 +153,7 @@ pub(super) fn find(tokens: &[Token<'_>]) -> Vec<Cue> {
                 None
             }
             Some(Meaning::Expires) => has_mentioned_card.then_some(Topic::Expiry),
+            Some(Meaning::Code) => tokens[start].source.is_agent.then_some(Topic::Secret),
             Some(Meaning::Topic(topic)) => Some(topic),
             Some(Meaning::Expirable) | None => None,
         };

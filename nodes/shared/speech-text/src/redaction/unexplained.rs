@@ -7,6 +7,7 @@ use std::{collections::HashSet, ops::RangeInclusive};
 use super::{
     Token,
     numbers::{Kind, Number, is_year, possible_length},
+    rules::Run,
     secret_window::SECRET_DIGITS_MIN,
     topics::{Cue, TOPIC_WORDS, Topic},
 };
@@ -21,7 +22,8 @@ const CUE_AFTER_WORDS: usize = 3;
 const CARD_ENDING_WORDS: usize = 4;
 
 const PAYMENTS: WordList = WordList(
-    "pay paying payment bank purchase transaction checkout bezahlen zahlen zahlung kauf оплатить \
+    "pay paying payment bank buy buying bought purchase transaction checkout \
+     bezahlen zahlen zahlung kauf оплатить \
      оплата банк покупка pagar pago banco compra payer paiement banque achat",
 );
 /// The last four digits of a card may be stored.
@@ -31,7 +33,13 @@ const CARD_ENDINGS: WordList = WordList(
 const BEFORE_YEARS: WordList = WordList("in since from until of seit bis в с desde en depuis");
 
 /// Sets the marks of those numbers, and of each repetition of one.
-pub(super) fn mark(tokens: &[Token<'_>], numbers: &[Number], cues: &[Cue], marks: &mut [bool]) {
+pub(super) fn mark(
+    tokens: &[Token<'_>],
+    numbers: &[Number],
+    runs: &[Run],
+    cues: &[Cue],
+    marks: &mut [bool],
+) {
     let card_cues = cues.iter().filter(|cue| !explains(cue)).map(|cue| cue.tokens.start);
     let payments = (0..tokens.len()).filter(|index| PAYMENTS.contains(&tokens[*index].text));
     let mut mentions: Vec<usize> = card_cues.chain(payments).collect();
@@ -41,14 +49,22 @@ pub(super) fn mark(tokens: &[Token<'_>], numbers: &[Number], cues: &[Cue], marks
         let first = mentions.partition_point(|mention| mention + TOPIC_WORDS < start);
         mentions.get(first).is_some_and(|mention| *mention <= start + TOPIC_WORDS)
     };
-    let suspects = numbers.iter().filter(|number| {
+    let is_suspect = |number: &Number, length: usize| {
         number.kind == Kind::Digits
-            && [number.digits.len(), possible_length(tokens, number)]
-                .iter()
-                .any(|it| SECRET_DIGITS.contains(it))
+            && SECRET_DIGITS.contains(&length)
             && !tokens[number.tokens.start].source.is_agent
             && is_near_payment(number.tokens.start)
             && !is_explained(number, tokens, cues)
+    };
+
+    // A customer may pause after each digit.
+    for run in runs.iter().filter(|run| is_suspect(&numbers[run.numbers[0]], run.digits.len())) {
+        run.numbers.iter().for_each(|index| marks[*index] = true);
+    }
+
+    let suspects = numbers.iter().filter(|number| {
+        is_suspect(number, number.digits.len())
+            || is_suspect(number, possible_length(tokens, number))
     });
     let suspects: HashSet<&str> = suspects.map(|number| number.digits.as_str()).collect();
 

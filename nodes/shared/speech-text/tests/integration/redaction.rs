@@ -251,7 +251,11 @@ fn answer_to_a_request_for_a_secret_is_redacted_in_any_context_and_any_form() {
 
 #[test]
 fn card_data_is_redacted_beside_other_topics() {
-    let dialogues: [&[&str]; 11] = [
+    let dialogues: [&[&str]; 15] = [
+        &["C: I bought a laptop yesterday.", "A: What does it say there?", "C: It is 554."],
+        &["C: It is about my bank account.", "A: Go on.", "C: 5.", "C: 2.", "C: 8."],
+        &["A: And the code please?", "C: W-5 for."],
+        &["A: 739", "A: That is the security code"],
         &["A: May I take a card?", "C: for W-84, W-84, W-08, W-00, T-11."],
         &["A: The long number went in. Now the short one?", "C: Can I just say it for 0.5."],
         &["A: The bank wants a check. Read me what's next to where you signed.", "C: 949."],
@@ -267,6 +271,42 @@ fn card_data_is_redacted_beside_other_topics() {
     for lines in dialogues {
         let redacted = redact_lines(lines, false);
         assert!(!redacted.contains(char::is_numeric), "{redacted}");
+    }
+}
+
+/// Each digit comes in a turn of its own or all in one, in any spelling, and may be read back.
+#[test]
+fn no_digit_survives_pauses_read_backs_and_misheard_words() {
+    let spellings = ["1 one won", "2 two to too", "4 four for", "8 eight ate", "5 five", "7 seven"];
+    let spellings = spellings.map(|it| Vec::from_iter(it.split(' ')));
+    let requests = ["Please tell me your PIN.", "Please read me the code.", "We sent you a code."];
+    for seed in 0..500 {
+        let mut rng = Rng::with_seed(seed);
+        let mut lines = vec![format!("A: {}", requests[rng.usize(..requests.len())])];
+        let is_read_back = rng.bool();
+        for _ in 0..rng.usize(3..=6) {
+            let digit = &spellings[rng.usize(..spellings.len())];
+            lines.push(format!("C: {}.", digit[rng.usize(..digit.len())]));
+            lines.extend(is_read_back.then(|| format!("A: {}, yes.", digit[rng.usize(..2)])));
+        }
+
+        let lines = Vec::from_iter(lines.iter().map(String::as_str));
+        let is_digit = |word: &str| spellings.iter().any(|it| it.contains(&word));
+        let live = (2..lines.len()).map(|length| redact_lines(&lines[..length], true));
+        for redacted in live.chain([redact_lines(&lines, false)]) {
+            assert!(!redacted.split([' ', '.', ',']).any(is_digit), "seed {seed}: {redacted}");
+        }
+    }
+
+    for (line, expected) in [
+        (
+            "C: I want to pay, it is 45 for 9 W-1 28 for 3 W-6 for 67.",
+            "I want to pay, it is [redacted].",
+        ),
+        ("C: For 539 1488 0343 646 for.", "[redacted]."),
+        ("C: Use 4539 1488 0343 6467 for the order.", "Use [redacted] for the order."),
+    ] {
+        assert_eq!(redact_lines(&[line], false), expected);
     }
 }
 
