@@ -8,7 +8,7 @@ const [address = ''] = process.argv.slice(2);
 const SEARCHES = {
   'one-way audio': 'guides/sres/troubleshooting.html',
   'skills-based routing': 'concepts/routing.html',
-  'restore backup': 'guides/sres/backup.html',
+  'disaster recovery': 'guides/sres/backup.html',
   'BLF': 'guides/agents/phones.html',
   'do-not-call list': 'guides/campaigns/campaign-compliance.html',
 };
