@@ -3,7 +3,7 @@
 use std::{collections::HashMap, ops::Range, sync::LazyLock};
 
 use super::Token;
-use crate::tokenizer::Boundary;
+use crate::{language::WordList, tokenizer::Boundary};
 
 /// A topic lasts for this many words.
 pub(super) const TOPIC_WORDS: usize = 50;
@@ -35,7 +35,7 @@ pub(super) struct Cue {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Meaning {
     Topic(Topic),
-    /// A code of no stated kind, which is a secret only if the agent speaks of it.
+    /// A code, which is a secret if the agent speaks of it and does not name a harmless kind.
     Code,
     /// A verb such as "expires", which is about a card only if one has been mentioned.
     Expires,
@@ -63,6 +63,7 @@ const PHRASES: [(Meaning, &str); 10] = [
         Meaning::Topic(Topic::Secret),
         "security code, security number, security digits, verification code, verification value, \
          verification number, cvv, cvv2, cvc, cvc2, cv2, ccv, csc, cid, c v v, c v c, cv v, \
+         cbv, cbc, cbd, cbb, ccb, on the reverse, three numbers, 3 numbers, \
          on the back, from the back, back of the card, back of your card, signature strip, \
          three digit code, 3 digit code, three digits, 3 digits, four digit code, 4 digit code, pin, p i n, pi n, \
          passcode, pass code, password, one time code, access code, otp, sicherheitscode, \
@@ -72,7 +73,7 @@ const PHRASES: [(Meaning, &str); 10] = [
          clave, cryptogramme, code de sécurité, au dos, code secret, code confidentiel, \
          codice di sicurezza, código de segurança, senha, beveiligingscode, pincode",
     ),
-    (Meaning::Code, "the code, that code, your code, a code"),
+    (Meaning::Code, "code"),
     (
         Meaning::Topic(Topic::Expiry),
         "expiry, expiration, exp, valid thru, good thru, good through, ablaufdatum, \
@@ -118,6 +119,12 @@ const PHRASES: [(Meaning, &str); 10] = [
     ),
 ];
 
+/// The words before "code" that name another kind than a secret.
+const HARMLESS_CODES: WordList = WordList(
+    "zip area country dialling dialing error fault status promo promotional discount voucher coupon \
+     product item part bar qr tax reference booking confirmation order tracking auth approval",
+);
+
 /// An expiry date is not a card's if one of this many words on either side names something else.
 const SUBJECT_DISTANCE: usize = 6;
 
@@ -153,7 +160,11 @@ pub(super) fn find(tokens: &[Token<'_>]) -> Vec<Cue> {
                 None
             }
             Some(Meaning::Expires) => has_mentioned_card.then_some(Topic::Expiry),
-            Some(Meaning::Code) => tokens[start].source.is_agent.then_some(Topic::Secret),
+            Some(Meaning::Code) => {
+                let is_harmless =
+                    tokens[..start].last().is_some_and(|it| HARMLESS_CODES.contains(&it.text));
+                (tokens[start].source.is_agent && !is_harmless).then_some(Topic::Secret)
+            }
             Some(Meaning::Topic(topic)) => Some(topic),
             Some(Meaning::Expirable) | None => None,
         };

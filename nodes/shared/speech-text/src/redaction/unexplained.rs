@@ -40,7 +40,7 @@ pub(super) fn mark(
     cues: &[Cue],
     marks: &mut [bool],
 ) {
-    let card_cues = cues.iter().filter(|cue| !explains(cue)).map(|cue| cue.tokens.start);
+    let card_cues = cues.iter().filter(|cue| !is_other_topic(cue)).map(|cue| cue.tokens.start);
     let payments = (0..tokens.len()).filter(|index| PAYMENTS.contains(&tokens[*index].text));
     let mut mentions: Vec<usize> = card_cues.chain(payments).collect();
     mentions.sort_unstable();
@@ -49,31 +49,47 @@ pub(super) fn mark(
         let first = mentions.partition_point(|mention| mention + TOPIC_WORDS < start);
         mentions.get(first).is_some_and(|mention| *mention <= start + TOPIC_WORDS)
     };
-    let is_suspect = |number: &Number, length: usize| {
+    let is_suspect = |run: &Run, number: &Number, length: usize| {
         number.kind == Kind::Digits
             && SECRET_DIGITS.contains(&length)
             && !tokens[number.tokens.start].source.is_agent
             && is_near_payment(number.tokens.start)
-            && !is_explained(number, tokens, cues)
+            && !is_explained(run, number, tokens, cues)
     };
 
-    // A customer may pause after each digit.
-    for run in runs.iter().filter(|run| is_suspect(&numbers[run.numbers[0]], run.digits.len())) {
-        run.numbers.iter().for_each(|index| marks[*index] = true);
+    let mut suspects = HashSet::new();
+    for run in runs {
+        // A customer may pause after each digit.
+        if is_suspect(run, &numbers[run.numbers[0]], run.digits.len()) {
+            run.numbers.iter().for_each(|index| marks[*index] = true);
+            suspects.insert(run.digits.as_bytes());
+        }
+        for number in run.numbers.iter().map(|index| &numbers[*index]) {
+            let lengths = [number.digits.len(), possible_length(tokens, number)];
+            if lengths.into_iter().any(|length| is_suspect(run, number, length)) {
+                suspects.insert(number.digits.as_bytes());
+            }
+        }
     }
 
-    let suspects = numbers.iter().filter(|number| {
-        is_suspect(number, number.digits.len())
-            || is_suspect(number, possible_length(tokens, number))
-    });
-    let suspects: HashSet<&str> = suspects.map(|number| number.digits.as_str()).collect();
-
-    for (number, mark) in numbers.iter().zip(marks) {
-        *mark |= number.kind == Kind::Digits && suspects.contains(number.digits.as_str());
+    // A read-back can have the digits that the engine has missed in the answer.
+    let parts: HashSet<&[u8]> = suspects.iter().flat_map(|digits| digits.windows(4)).collect();
+    for (number, mark) in numbers.iter().zip(marks).filter(|(it, _)| it.kind == Kind::Digits) {
+        let digits = number.digits.as_bytes();
+        let is_short = SECRET_DIGITS.contains(&digits.len());
+        *mark |=
+            suspects.contains(digits) || is_short && digits.windows(4).any(|it| parts.contains(it));
     }
 }
 
-fn is_explained(number: &Number, tokens: &[Token<'_>], cues: &[Cue]) -> bool {
+fn is_explained(run: &Run, number: &Number, tokens: &[Token<'_>], cues: &[Cue]) -> bool {
+    // What arrives on a phone, and is too short for a phone number, is a one-time password.
+    let explains = |cue: &Cue| match cue.topic {
+        Topic::Phone => {
+            run.digits.len() > *SECRET_DIGITS.end() || tokens[cue.tokens.start].text == "extension"
+        }
+        _ => is_other_topic(cue),
+    };
     let start = number.tokens.start;
     let (before, after) = cues.split_at(cues.partition_point(|cue| cue.tokens.start < start));
     let is_announced = before
@@ -94,6 +110,6 @@ fn is_explained(number: &Number, tokens: &[Token<'_>], cues: &[Cue]) -> bool {
         || is_year(&number.digits) && follows(BEFORE_YEARS, 1)
 }
 
-fn explains(cue: &Cue) -> bool {
+fn is_other_topic(cue: &Cue) -> bool {
     matches!(cue.topic, Topic::Phone | Topic::Order | Topic::Personal)
 }

@@ -251,7 +251,13 @@ fn answer_to_a_request_for_a_secret_is_redacted_in_any_context_and_any_form() {
 
 #[test]
 fn card_data_is_redacted_beside_other_topics() {
-    let dialogues: [&[&str]; 15] = [
+    let dialogues: [&[&str]; 17] = [
+        &[
+            "A: Did the bank send anything to your mobile?",
+            "C: 8, 9, 1, 2, double-mind.",
+            "A: Was that 8-9-1-2-9-9?",
+        ],
+        &["A: Only the small code on the front.", "C: or pay 69.78."],
         &["C: I bought a laptop yesterday.", "A: What does it say there?", "C: It is 554."],
         &["C: It is about my bank account.", "A: Go on.", "C: 5.", "C: 2.", "C: 8."],
         &["A: And the code please?", "C: W-5 for."],
@@ -312,7 +318,8 @@ fn no_digit_survives_pauses_read_backs_and_misheard_words() {
 
 #[test]
 fn numbers_that_cannot_be_the_secret_stay() {
-    let dialogues: [&[&str]; 3] = [
+    let dialogues: [&[&str]; 4] = [
+        &["A: What is the error code?", "C: 1603."],
         &["C: I forgot my password. Please call me back on 555 010 4477."],
         &["C: I reset my password and then you charged me $49.99."],
         &["A: The security code, to pay $149.99?", "C: [redacted].", "A: Your zip?", "C: 90210."],
