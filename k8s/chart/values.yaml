@@ -116,7 +116,8 @@ gateways:
   network: host
   # SIP address advertised to phones and carriers: an IP address, a DNS name or `$(POD_IP)`. Defaults to the pod's IP.
   advertise: ""
-  # Advertise the machine's external IP, for clouds with 1:1 NAT. Grants the pods read access to Kubernetes Node objects.
+  # Advertise the machine's external IP, for clouds with 1:1 NAT; behind a load balancer, only for RTP. Grants the pods read
+  # access to Kubernetes Node objects.
   externalAddress: false
   # IP address advertised in SDP for RTP. Defaults to `advertise` if that is an IP address, or to the pod's IP
   # behind a load balancer.

@@ -162,6 +162,7 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
     sources = {f"--file=/configuration/{path}" for path in ("values", "configmaps/centre", "secrets/centre")}
     expected = {
         "worker": service_flags,
+        "gateway": {"--advertise=sip.example.com", "--machine=$(MACHINE)", "--machine-rtp"},
         "desk": {"--turn-url=turn:a,turns:b:443?transport=tcp", "--turn-secret-file=/turn-secret/value"},
         "certificates": {"--user=reports=supervisor"},
         "configuration": {"--prune", "--yes", *sources},

@@ -34,6 +34,10 @@ pub struct GatewayConfig {
     /// advertises that node's external IP address.
     #[arg(long, env = "CORDBOARD_MACHINE", value_name = "NAME")]
     pub machine: Option<String>,
+    /// Announce the external IP address of --machine in SDP, even if --advertise names a load balancer.
+    /// If that node has none, --advertise-rtp applies.
+    #[arg(long, env = "CORDBOARD_MACHINE_RTP", requires = "machine")]
+    pub machine_rtp: bool,
     /// Public IP address for RTP media, announced in SDP. Defaults to the IP address in --advertise
     /// or, if --advertise is unset, in --sip.
     #[arg(long, env = "CORDBOARD_ADVERTISE_RTP", value_name = "IP", value_parser = parse_advertised_ip)]

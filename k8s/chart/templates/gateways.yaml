@@ -75,6 +75,9 @@ spec:
             {{- else if $settings.loadBalancer.enabled }}
             # RTP goes directly to the pod, not through the load balancer.
             - --advertise-rtp=$(POD_IP)
+            {{- if $settings.externalAddress }}
+            - --machine-rtp
+            {{- end }}
             {{- end }}
             - --rtp-first={{ $settings.rtp.first }}
             - --rtp-last={{ $settings.rtp.last }}

@@ -20,21 +20,32 @@ use tokio_rustls::rustls::{
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Sets the address that the gateway advertises to the external IP of its Kubernetes node, which
-/// `--machine` names. An explicit `--advertise` flag takes precedence.
+/// Has the gateway advertise the external IP of its Kubernetes node, which `--machine` names.
 pub(crate) async fn with_external_address(
     mut config: GatewayConfig,
 ) -> anyhow::Result<GatewayConfig> {
-    if let Some(machine) = config.machine.as_ref().filter(|_| config.advertise.is_none()) {
+    let is_needed = config.advertise.is_none() || config.machine_rtp;
+    if let Some(machine) = config.machine.as_ref().filter(|_| is_needed) {
         match KubernetesClient::in_cluster()?.external_address(machine).await? {
-            Some(address) => config.advertise = Some(address.to_string().parse()?),
+            Some(address) => advertise(&mut config, address)?,
             None => tracing::warn!(
                 machine,
-                "the Kubernetes node has no ExternalIP; advertising the --sip address"
+                "the Kubernetes node has no ExternalIP; advertising the gateway's own address"
             ),
         }
     }
     Ok(config)
+}
+
+/// An explicit `--advertise` takes precedence for SIP.
+fn advertise(config: &mut GatewayConfig, external: IpAddr) -> anyhow::Result<()> {
+    if config.advertise.is_none() {
+        config.advertise = Some(external.to_string().parse()?);
+    }
+    if config.machine_rtp {
+        config.advertise_rtp = Some(external);
+    }
+    Ok(())
 }
 
 /// A Kubernetes API client that authenticates as the pod's service account.
@@ -207,4 +218,37 @@ impl KubernetesClient {
 fn read_account_file(name: &str) -> anyhow::Result<String> {
     let path = Path::new(SERVICE_ACCOUNT_DIR).join(name);
     fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, Command, FromArgMatches as _};
+
+    use super::*;
+
+    fn config(flags: &str) -> anyhow::Result<GatewayConfig> {
+        let line =
+            format!("gateway --id=g1 --sip=10.0.0.5:5060 --nodes=n1:7000 --machine=m1 {flags}");
+        let command = GatewayConfig::augment_args(Command::new("gateway"));
+        Ok(GatewayConfig::from_arg_matches(
+            &command.try_get_matches_from(line.split_whitespace())?,
+        )?)
+    }
+
+    #[test]
+    fn behind_a_load_balancer_only_the_audio_uses_the_external_address() -> anyhow::Result<()> {
+        for (flags, expected) in [
+            ("", "--advertise=203.0.113.7"),
+            ("--advertise-rtp=192.0.2.1", "--advertise=203.0.113.7 --advertise-rtp=192.0.2.1"),
+            (
+                "--advertise=lb.example.com --advertise-rtp=10.0.0.5 --machine-rtp",
+                "--advertise=lb.example.com --advertise-rtp=203.0.113.7 --machine-rtp",
+            ),
+        ] {
+            let mut found = config(flags)?;
+            advertise(&mut found, "203.0.113.7".parse()?)?;
+            assert_eq!(format!("{found:?}"), format!("{:?}", config(expected)?));
+        }
+        Ok(())
+    }
 }
