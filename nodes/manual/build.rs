@@ -72,17 +72,16 @@ fn read_page(file: &Path, path_in_site: &Path) -> anyhow::Result<Chapter> {
 
 /// Corrects the links that enter or leave `docs/`. The site lacks the source code, so a link to it becomes a path.
 fn rewrite_links(book: &mut Book) -> anyhow::Result<()> {
-    let link = Regex::new(r"\[([^\]]+)\]\(((?:\.\./)*)([^):#]+)(#[^)]*)?\)")?;
+    let link = Regex::new(r"\[([^\]]+)\]\(((?:\.\./)*)([^):#]+)(#[^)]*|)\)")?;
     book.for_each_chapter_mut(|page| {
         let path = page.path.as_deref().unwrap_or(Path::new(""));
         let to_top = "../".repeat(path.components().count().saturating_sub(1));
         let is_top_level = TOP_LEVEL_PAGES.iter().any(|name| path == Path::new(name));
 
         let rewrite = |found: &Captures<'_>| {
-            let (text, upwards, target) = (&found[1], &found[2], &found[3]);
-            let anchor = found.get(4).map_or("", |it| it.as_str());
+            let (whole, [text, upwards, target, anchor]) = found.extract();
             if !is_top_level && upwards.len() <= to_top.len() {
-                return found[0].to_owned();
+                return whole.to_owned();
             }
             match target
                 .strip_prefix("docs/")

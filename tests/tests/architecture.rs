@@ -628,7 +628,9 @@ fn packages_inherit_workspace_lints() -> anyhow::Result<()> {
 /// Returns each third-party crate, with its features, that Cargo builds for the tests of the
 /// selected packages.
 fn third_party_features(selection: &str) -> anyhow::Result<BTreeSet<String>> {
-    let tree = ["tree", "--frozen", "--prefix=none", "--format={p} {f}", selection];
+    // Without a target, the tree hides a crate's dependencies if a build script uses that crate too.
+    let tree =
+        ["tree", "--frozen", "--target=host-tuple", "--prefix=none", "--format={p} {f}", selection];
     let output = Command::new(env!("CARGO")).args(tree).current_dir(root()).output()?;
     ensure!(
         output.status.success(),

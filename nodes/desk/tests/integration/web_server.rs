@@ -287,7 +287,7 @@ async fn start_desk(nodes: &[SocketAddr]) -> SocketAddr {
 async fn start_desk_with(config: DeskConfig) -> SocketAddr {
     let web = config.web;
     tokio::spawn(async move {
-        desk::run(config, |_, _| Response::default(), std::future::pending())
+        desk::run(config, |_, _| axum::http::Response::default(), std::future::pending())
             .await
             .expect("the web server runs without errors")
     });
@@ -543,7 +543,7 @@ async fn draining_desk_reports_not_ready_but_keeps_serving() {
     let web = config.web;
     let (end, stop) = oneshot::channel::<()>();
     tokio::spawn(async move {
-        desk::run(config, |_, _| Response::default(), async { drop(stop.await) })
+        desk::run(config, |_, _| axum::http::Response::default(), async { drop(stop.await) })
             .await
             .expect("the web server runs without errors")
     });

@@ -227,8 +227,9 @@ mod tests {
     use super::*;
 
     fn config(flags: &str) -> anyhow::Result<GatewayConfig> {
-        let line =
-            format!("gateway --id=g1 --sip=10.0.0.5:5060 --nodes=n1:7000 --machine=m1 {flags}");
+        let line = format!(
+            "gateway --id=g1 --sip=10.0.0.5:5060 --grpc=10.0.0.5:7060 --nodes=n1:7000 --machine=m1 {flags}"
+        );
         let command = GatewayConfig::augment_args(Command::new("gateway"));
         Ok(GatewayConfig::from_arg_matches(
             &command.try_get_matches_from(line.split_whitespace())?,

@@ -66,7 +66,8 @@ pub fn redact(dialogue: &[Utterance<'_>], language: &str, kept: KeptNumbers) -> 
     let groups =
         decided.chunk_by(|(first, _), (next, _)| numbers::may_be_one(&tokens, first, next));
     for group in groups.filter(|group| group.iter().any(|(_, is_sensitive)| *is_sensitive)) {
-        let (first, last) = (group[0].0, group[group.len() - 1].0);
+        let first = group[0].0;
+        let last = group[group.len() - 1].0;
         ranges[tokens[first.tokens.start].utterance]
             .push(numbers::possible_bytes(&tokens, first, last));
     }

@@ -38,6 +38,7 @@ impl Assistant {
                 .as_ref()
                 .ok_or_else(|| failure("the worker has no --stt-embeddings-url"))
         };
+
         let result = match task.operation.clone().map(Request::from) {
             Some(Request::FindReplies(search, responder)) => {
                 let dialogue = redacted(search.dialogue).await?;

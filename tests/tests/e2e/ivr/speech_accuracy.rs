@@ -99,7 +99,7 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
     let (proxy, (exchanges, exchanged)) = (SttServer::start()?, mpsc::channel());
     proxy.reply_with(move |request| {
         let (finished, exchange) = mpsc::channel();
-        let _ = exchanges.send(exchange);
+        let _ = exchanges.send((request.samples.clone(), exchange));
         let response = request.forward(whisper_address);
         let text = response.as_ref().map(transcript).unwrap_or_default();
         let _ = finished.send(text);
@@ -117,9 +117,7 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
         let wav = fs::read(file)?;
         let CallResult { destination, confirmations } =
             call(&caller, cluster.sip(1), &prompts, &parse_wav(&wav)?.1, expected)?;
-        // The last request holds the whole answer. A slow engine may still be working on it.
-        let exchange = exchanged.try_iter().last().and_then(|exchange| exchange.recv().ok());
-        let in_call = exchange.as_deref().unwrap_or_default();
+        let in_call = &heard_text(&Vec::from_iter(exchanged.try_iter()));
         // The file goes to the engine with the same language and hints as the calls' audio.
         let template = proxy.find_request(|_| true).context("no call has reached the engine")?;
         let in_file = transcript(&template.with_audio(&wav)?.forward(whisper_address)?);
@@ -283,6 +281,17 @@ fn synthesise(file: &str) -> anyhow::Result<String> {
     let output = python.args(["speech", "synthesise.py", cache, file]).output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
+}
+
+/// Returns what the engine has heard in one answer's requests. A request has the answer from its
+/// beginning, unless it is a noise check, which has only the sound after a pause.
+fn heard_text(requests: &[(Vec<i16>, mpsc::Receiver<String>)]) -> String {
+    let beginning = requests.first().map_or(&[][..], |(audio, _)| &audio[..audio.len() / 2]);
+    let last_whole = requests.iter().rposition(|(audio, _)| audio.starts_with(beginning));
+
+    // A slow engine may still be working on them.
+    let texts = requests[last_whole.unwrap_or(0)..].iter().filter_map(|(_, text)| text.recv().ok());
+    Vec::from_iter(texts).join(" ")
 }
 
 fn transcript(response: &Value) -> String {

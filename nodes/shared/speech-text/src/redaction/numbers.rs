@@ -129,7 +129,9 @@ pub(super) fn may_be_one(tokens: &[Token<'_>], first: &Number, next: &Number) ->
 /// Returns the bytes from one number to another, with a word such as "for" that begins or ends the utterance.
 pub(super) fn possible_bytes(tokens: &[Token<'_>], first: &Number, last: &Number) -> Range<usize> {
     let is_homophone = |token: &&Token<'_>| HOMOPHONES.contains(&token.text);
-    let (start, end) = (first.tokens.start, last.tokens.end);
+    let start = first.tokens.start;
+    let end = last.tokens.end;
+
     let before = following(tokens, start).map(|_| &tokens[start - 1]);
     let before = before.filter(is_homophone).filter(|_| following(tokens, start - 1).is_none());
     let after = following(tokens, end)
