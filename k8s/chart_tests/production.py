@@ -1,4 +1,4 @@
-"""Tests of values-production.yaml with the files of docs/guides/sres/production.md: the Secrets, the master key and Whisper."""
+"""Tests of values-production.yaml with the files of the production guide: the Secrets, the master key and Whisper."""
 
 import ast
 import base64

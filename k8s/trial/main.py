@@ -1,6 +1,6 @@
-"""Runs the commands of docs/guides/sres/production.md and docs/guides/sres/kubernetes.md on a real Kubernetes cluster, with simulated calls.
+"""Runs the commands of production.md and kubernetes.md in docs/guides/sres on a real cluster, with simulated calls.
 
-`make k8s` runs this test. It needs root, the tools from `programs.sh` and the images. docs/guides/sres/kubernetes.md also needs the
+`make k8s` runs this test. It needs root, the tools from `programs.sh` and the images. kubernetes.md also needs the
 image of an earlier release and the `crowd` program, and is left out without them.
 """
 
@@ -183,7 +183,7 @@ def test_kubernetes_page(workstation: Workstation, previous_release: Path, gener
     test_kustomize_install(workstation, generator)
     test_quorum_recovery(workstation)
     if workstation.page.remaining_blocks:
-        raise RuntimeError(f"these blocks of docs/guides/sres/kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
+        raise RuntimeError(f"these blocks of kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
 
 
 def main() -> None:

@@ -1,4 +1,4 @@
-"""Follows docs/guides/sres/production.md from an empty cluster to a transcribed call, and then tries to lose the master key."""
+"""Follows the production guide from an empty cluster to a transcribed call, and then tries to lose the master key."""
 
 import base64
 import json

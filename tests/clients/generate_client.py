@@ -9,8 +9,9 @@ from pathlib import Path
 
 import httpx
 
-# The settings of docs/guides/integrators/http-api.md. Formatting the generated code would only take time. An unoptimised desk
-# builds the document at the first request, and a busy machine can need longer than the default timeout of 5 seconds.
+# The settings of docs/guides/integrators/http-api.md. Formatting the generated code would only take time.
+# An unoptimised desk builds the document at the first request, and a busy machine can need longer than the default
+# timeout of 5 seconds.
 GENERATOR_CONFIG = """
 content_type_overrides: {audio/ogg: application/octet-stream, audio/wav: application/octet-stream}
 post_hooks: []

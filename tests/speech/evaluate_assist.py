@@ -1,8 +1,8 @@
 """Measures suggested dispositions and saved replies with Banking77 and CLINC150, through the REST API.
 
 DATA is the folder of `evaluate_intents.py`. The script changes the configuration, so it needs a cluster of its own,
-such as that of `make dev STT=whisper DIR=evaluation`. The exit status is 1 if a target of docs/reference/performance.md is
-missed.
+such as that of `make dev STT=whisper DIR=evaluation`. The exit status is 1 if a target of
+docs/reference/performance.md is missed.
 """
 
 import argparse
