@@ -95,9 +95,10 @@ impl<'a> SecretWindow<'a> {
         if open.digits < SECRET_DIGITS_MIN {
             // An engine can turn digits into words, as in "to 41" or "the code is salmon 3 family".
             let is_announced = open.is_announced(number);
+            let is_read_back = open.pending.len() > 1;
             let is_most = (open.digits + 1 == SECRET_DIGITS_MIN || is_announced)
                 && number.kind == Kind::Digits
-                && !token.source.is_agent
+                && (!token.source.is_agent || is_read_back)
                 && !open.has_other_topic;
             return if is_most { open.pending.clone() } else { Vec::new() };
         }

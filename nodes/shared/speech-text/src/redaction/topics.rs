@@ -122,7 +122,7 @@ const PHRASES: [(Meaning, &str); 10] = [
 /// The words before "code" that name another kind than a secret.
 const HARMLESS_CODES: WordList = WordList(
     "zip area country dialling dialing error fault status promo promotional discount voucher coupon \
-     product item part bar qr tax reference booking confirmation order tracking auth approval",
+     product item part bar qr tax reference booking order tracking",
 );
 
 /// An expiry date is not a card's if one of this many words on either side names something else.

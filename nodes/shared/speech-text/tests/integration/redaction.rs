@@ -251,7 +251,9 @@ fn answer_to_a_request_for_a_secret_is_redacted_in_any_context_and_any_form() {
 
 #[test]
 fn card_data_is_redacted_beside_other_topics() {
-    let dialogues: [&[&str]; 17] = [
+    let dialogues: [&[&str]; 19] = [
+        &["A: Please tell me your PIN.", "C: 4", "A: 4, yes."],
+        &["A: What is the confirmation code from your bank?", "C: 482173."],
         &[
             "A: Did the bank send anything to your mobile?",
             "C: 8, 9, 1, 2, double-mind.",
