@@ -71,6 +71,15 @@ pub(crate) fn child_fields(
     child_names(kind, path).iter().map(explained).collect()
 }
 
+/// Returns the name and the default of each top-level field that has one.
+pub(crate) fn defaults(kind: config::DocumentKind) -> Vec<(String, String)> {
+    let with_default = |name: String| {
+        let default = with_proto_field(kind, &[name.as_str()], default_value)??;
+        Some((config::standard_key(&name).to_owned(), default))
+    };
+    child_names(kind, &[]).into_iter().filter_map(with_default).collect()
+}
+
 /// Returns the names of the fields nested directly under `path`.
 pub(crate) fn child_names(kind: config::DocumentKind, path: &[&str]) -> Vec<String> {
     probe_children(kind, path).map(|(_, names)| names).unwrap_or_default()

@@ -44,7 +44,21 @@ impl OutputRenderer {
     /// Filters, sorts and renders a list in the selected output format.
     pub fn list<T: TableRow>(self, scope: TenantScope, rows: Vec<T>) -> Result<String, CliError> {
         let rows = self.sorted(self.selected(rows)?)?;
+        self.warn_of_ambiguous_names(scope, &rows);
         self.show_rows(&rows as &dyn ToJson, &rows, |page| page.row_table(scope, &rows))
+    }
+
+    /// `-o name` leaves out the tenant, and a command that gets such a name looks for it in `main`.
+    pub(crate) fn warn_of_ambiguous_names<T: TableRow>(self, scope: TenantScope, rows: &[T]) {
+        let is_ambiguous =
+            T::HAS_TENANT && self.format == OutputFormat::Name && matches!(scope, TenantScope::All);
+        let other = rows.iter().map(T::tenant).find(|tenant| !["", "main"].contains(tenant));
+        if let Some(tenant) = other.filter(|_| is_ambiguous) {
+            eprintln!(
+                "warning: the list has names from the tenant {}, but a command without --tenant takes them for those in main",
+                sanitize(tenant)
+            );
+        }
     }
 
     /// Renders a command's result in the selected output format. JSON and YAML serialize `value`,

@@ -20,6 +20,8 @@ use super::{
 use crate::{
     cli_error::CliError,
     cluster_connection::{ClusterConnection, current_user},
+    config_field_docs,
+    object_names::{NamedObjectKind, UnknownNameError},
     output_rendering::OutputRenderer,
 };
 
@@ -86,6 +88,8 @@ pub(crate) async fn patch(
         None => patch.unwrap_or_default(),
     };
 
+    check_removed_fields(kind, &patch)?;
+
     let what = format!("patch {} {name}", kind.name());
     let request = ChangeDocumentRequest {
         kind: kind.name().to_owned(),
@@ -101,6 +105,20 @@ pub(crate) async fn patch(
     // The node's file is the merged document, which the user has not seen.
     reply.errors.iter_mut().chain(&mut reply.warnings).for_each(|it| it.file.clear());
     apply_command::show(&reply, dry_run, output)
+}
+
+/// Refuses `null` for an unknown field. The merge would drop it, so the node would not see the misspelling.
+fn check_removed_fields(kind: DocumentKindArg, patch: &str) -> Result<(), CliError> {
+    let fields: serde_json::Map<_, _> = serde_saphyr::from_str(patch).unwrap_or_default();
+    let existing = config_field_docs::child_names(kind.0, &[]);
+    let is_known = |name: &str| existing.iter().any(|it| config_field_docs::is_same_key(it, name));
+    let Some((name, _)) =
+        fields.into_iter().find(|(name, value)| value.is_null() && !is_known(name))
+    else {
+        return Ok(());
+    };
+    let error = UnknownNameError { kind: NamedObjectKind::Field, name, existing };
+    Err(CliError::Local(format!("patch: {error}")))
 }
 
 pub(crate) async fn edit(
@@ -168,6 +186,15 @@ async fn apply_edit(
     original: &str,
     cluster: &mut ClusterConnection,
 ) -> Result<ApplyReply, CliError> {
+    let stored = match fetch_yaml("edit", target.kind, &target.name, cluster).await {
+        Err(CliError::NotFound { .. }) => String::new(),
+        stored => stored?,
+    };
+    if stored != original {
+        let why = "edit: somebody else has changed or deleted the document meanwhile, so nothing was applied";
+        return Err(CliError::Local(why.to_owned()));
+    }
+
     let tenant = cluster.tenant();
     let is_target = preview.changes.first().is_some_and(|it| {
         it.kind == target.kind.name()
@@ -176,10 +203,6 @@ async fn apply_edit(
     });
     if !is_target || preview.changes.iter().any(|it| it.action == "created") {
         let why = "edit: the kind, the name and the tenant cannot be changed; create a document with `cordctl apply`";
-        return Err(CliError::Local(why.to_owned()));
-    }
-    if fetch_yaml("edit", target.kind, &target.name, cluster).await? != original {
-        let why = "edit: somebody else has changed the document meanwhile, so nothing was applied; edit it again";
         return Err(CliError::Local(why.to_owned()));
     }
 

@@ -1,14 +1,14 @@
 //! Implements `cordctl get`, which prints the cluster's configuration. With `-o yaml`, it prints
 //! the YAML that the server generated.
 
-use std::sync::LazyLock;
+use std::{collections::HashMap, sync::LazyLock};
 
 use api_types::TenantName;
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use proto::v1::{
     Agent, Document, GetDocumentsRequest, Number, Queue, Trunk, admin_client::AdminClient, document,
 };
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::{
     cli_error::CliError,
@@ -16,6 +16,7 @@ use crate::{
     config_field_docs,
     json_output::impl_to_json,
     list_rendering::TableRow,
+    object_names::NamedObjectKind,
     output_rendering::{OutputFormat, OutputRenderer},
     selectors::{self, Selector},
     table_columns::TableColumn,
@@ -49,7 +50,7 @@ cordctl get -o yaml > centre.yaml                       # export the whole confi
 /// A command-line argument that names a kind of YAML configuration resource, such as `queue` or
 /// `agent`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct DocumentKindArg(config::DocumentKind);
+pub(crate) struct DocumentKindArg(pub(super) config::DocumentKind);
 
 impl DocumentKindArg {
     /// Returns the name as it is written in the YAML `kind` field, such as `Queue`.
@@ -85,6 +86,9 @@ pub(crate) async fn run(
     if is_single && response.documents.is_empty() {
         return Err(not_found(what));
     }
+    if response.documents.is_empty() {
+        warn_of_unknown_tenant(&what, cluster).await;
+    }
     if let Some(selector) = &output.options.selector {
         select(&mut response.documents, selector)?;
         response.yaml = config::to_yaml(&response.documents);
@@ -116,11 +120,21 @@ pub(crate) async fn run(
         _ => Value::Array(documents),
     };
     let scope = cluster.tenant_scope();
+    output.warn_of_ambiguous_names(scope, &rows);
     let text = output.show_rows(&value, &rows, |page| page.row_table(scope, &rows))?;
     output.with_fingerprint(&response.yaml, text)
 }
 
-/// Keeps the documents whose fields match, as `-o json` prints them.
+/// Otherwise the export of a misspelt tenant would be empty without a word.
+async fn warn_of_unknown_tenant(what: &str, cluster: &mut ClusterConnection) {
+    let tenant = Some(cluster.tenant()).filter(|name| !["", "main"].contains(&name.as_str()));
+    let names = [(NamedObjectKind::Document("Tenant"), &tenant)];
+    if let Err(error) = NamedObjectKind::check_all_exist(what, names, cluster).await {
+        eprintln!("warning: {error}");
+    }
+}
+
+/// Keeps the documents whose fields match, as `-o json` prints them. A field that it leaves out has its default.
 fn select(documents: &mut Vec<Document>, selector: &Selector) -> Result<(), CliError> {
     let mut kinds =
         Vec::from_iter(documents.iter().filter_map(config::DocumentKind::of).map(|(kind, _)| kind));
@@ -137,7 +151,19 @@ fn select(documents: &mut Vec<Document>, selector: &Selector) -> Result<(), CliE
         return Err(selectors::unknown_field(field, known));
     }
 
-    let json = |document: &Document| serde_json::from_str(&config::to_json(document)?).ok();
+    let mut defaults = HashMap::new();
+    let mut json = |document: &Document| {
+        let mut fields: Map<String, Value> =
+            serde_json::from_str(&config::to_json(document)?).ok()?;
+        let kind = config::DocumentKind::of(document)?.0;
+        for (name, value) in
+            defaults.entry(kind.name).or_insert_with(|| config_field_docs::defaults(kind)).iter()
+        {
+            fields.entry(name.as_str()).or_insert_with(|| value.as_str().into());
+        }
+        fields.insert("tenant".into(), TenantName::new(&document.tenant).display_name().into());
+        Some(Value::Object(fields))
+    };
     documents.retain(|document| json(document).is_some_and(|it| selector.matches(&it)));
     Ok(())
 }
@@ -154,7 +180,11 @@ pub(super) async fn fetch_yaml(
     let response = cluster.send(&what, request, AdminClient::get_documents).await?;
     // An empty name selects all documents.
     if response.documents.is_empty() || name.is_empty() {
-        Err(not_found(what))
+        let why = format!(
+            "the tenant {} has no such document; use --tenant for another one",
+            cluster.tenant()
+        );
+        Err(CliError::NotFound { what, why })
     } else {
         Ok(response.yaml)
     }

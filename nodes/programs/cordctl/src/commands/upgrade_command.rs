@@ -89,7 +89,7 @@ struct MigrationView {
 #[derive(Serialize)]
 pub(super) struct NodeReleaseView {
     pub(super) id: String,
-    up: bool,
+    pub(super) up: bool,
     pub(super) release: String,
     rules_max: u32,
 }

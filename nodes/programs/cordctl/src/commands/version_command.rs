@@ -55,10 +55,10 @@ pub(crate) async fn run(
 
     output.show(&versions, |page| {
         let labels = Vec::from_iter(versions.nodes.iter().map(|node| format!("node {}", node.id)));
-        let nodes = labels
-            .iter()
-            .zip(&versions.nodes)
-            .map(|(label, node)| (label.as_str(), text_cell(&node.release)));
+        let nodes = labels.iter().zip(&versions.nodes).map(|(label, node)| {
+            let state = if node.up { "" } else { " (down)" };
+            (label.as_str(), text_cell(format!("{}{state}", node.release)))
+        });
         let cluster_version = versions.cluster_version.map(|it| ("cluster version", text_cell(it)));
         page.pairs(
             [("cordctl", text_cell(versions.client))]

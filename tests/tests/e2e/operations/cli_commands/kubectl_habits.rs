@@ -61,9 +61,11 @@ fn run_the_guide(cli: &Cli) -> anyhow::Result<()> {
 fn select(cli: &Cli) -> anyhow::Result<()> {
     for (arguments, names) in [
         ("get agents -l team=north", "nora\n"),
-        ("get agents -l team=,role!=supervisor", "anna\nboris\n"),
+        ("get agents -l team=,role=agent", "anna\nboris\n"),
         ("get agents -l queues=sales", "anna\n"),
         ("get -l name=branch,tenant=acme", "branch\n"),
+        ("get queues -l tenant!=main", "branch\n"),
+        ("get queues -l name=sales,tenant=main,channel=voice", "sales\n"),
         ("agent list -l queues=branch", "nora\n"),
         ("queue list -l name=sales", "sales\n"),
     ] {
@@ -73,6 +75,9 @@ fn select(cli: &Cli) -> anyhow::Result<()> {
     ensure!(!cli.text("get agents -l team=north -o yaml")?.contains("anna"));
     ensure!(cli.text("agent list -l name=nora --no-headers")?.lines().count() == 1);
     ensure!(cli.text("agent list -l name=nora --no-headers -o csv")?.starts_with("main,nora"));
+    expect(cli, "cordctl get queues -o name", 0, "names from the tenant acme")?;
+    expect(cli, "cordctl queue list -o name", 0, "names from the tenant acme")?;
+    expect(cli, "cordctl --tenant acmee get -o yaml", 0, "warning: ")?;
     expect(cli, "cordctl get agents -l taem=north", 2, "did you mean team?")?;
     expect(cli, "cordctl agent list -l stat=ready", 2, "did you mean state?")?;
     expect(cli, "cordctl contact list -l queue=sales", 2, "does not support the option --selector")
@@ -91,6 +96,7 @@ fn patch_and_edit(cli: &Cli) -> anyhow::Result<()> {
         0,
         "acme/branch",
     )?;
+    expect(cli, "cordctl patch queue branch -p 'recordng: null'", 1, "did you mean recording?")?;
     ensure!(cli.run("--tenant main get queue branch")?["title"].is_null());
 
     let edit = |script: &str| {
