@@ -253,7 +253,9 @@ fn conversation_gets_suggestions_from_redacted_text_and_its_agent_confirms_them(
     anna.accept(&id)?;
     let replies = anna.get(&format!("/suggested-replies?conversation_id={id}"))?;
     ensure!(replies["replies"][0]["name"] == "refunds", "{replies}");
-    anna.reply(&id, "r1", "House 529, as it was last time. What is the security code?")?;
+    let reply = "I am sorry to hear that, and I will look into it for you at once. \
+                 House 529, as it was last time. What is the security code?";
+    anna.reply(&id, "r1", reply)?;
     api.post_message("app", "kim", "m2", "737")?;
     api.wait_until(&id, "the answer arrives", |it| it["messages"][2].is_object())?;
     anna.act(&id, "close", &json!({}))?;
