@@ -6,7 +6,8 @@ use std::{collections::HashMap, sync::LazyLock};
 use api_types::TenantName;
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use proto::v1::{
-    Agent, Document, GetDocumentsRequest, Number, Queue, Trunk, admin_client::AdminClient, document,
+    Agent, Document, GetDocumentsRequest, ListQueuesRequest, Number, Queue, Trunk,
+    admin_client::AdminClient, document,
 };
 use serde_json::{Map, Value};
 
@@ -16,7 +17,6 @@ use crate::{
     config_field_docs,
     json_output::impl_to_json,
     list_rendering::TableRow,
-    object_names::NamedObjectKind,
     output_rendering::{OutputFormat, OutputRenderer},
     selectors::{self, Selector},
     table_columns::TableColumn,
@@ -127,10 +127,13 @@ pub(crate) async fn run(
 
 /// Otherwise the export of a misspelt tenant would be empty without a word.
 async fn warn_of_unknown_tenant(what: &str, cluster: &mut ClusterConnection) {
-    let tenant = Some(cluster.tenant()).filter(|name| !["", "main"].contains(&name.as_str()));
-    let names = [(NamedObjectKind::Document("Tenant"), &tenant)];
-    if let Err(error) = NamedObjectKind::check_all_exist(what, names, cluster).await {
-        eprintln!("warning: {error}");
+    if TenantName::new(&cluster.tenant()).is_default() {
+        return;
+    }
+    // Unlike `GetDocuments`, this request fails for an unknown tenant.
+    let queues = cluster.send(what, ListQueuesRequest::default(), AdminClient::list_queues).await;
+    if let Err(CliError::NotFound { why, .. }) = queues {
+        eprintln!("warning: {}", sanitize_lines(&why));
     }
 }
 
@@ -177,16 +180,17 @@ pub(super) async fn fetch_yaml(
 ) -> Result<String, CliError> {
     let what = format!("{command} {} {name}", kind.name());
     let request = GetDocumentsRequest { kind: kind.name().to_owned(), name: name.to_owned() };
-    let response = cluster.send(&what, request, AdminClient::get_documents).await?;
-    // An empty name selects all documents.
-    if response.documents.is_empty() || name.is_empty() {
-        let why = format!(
-            "the tenant {} has no such document; use --tenant for another one",
-            cluster.tenant()
-        );
-        Err(CliError::NotFound { what, why })
-    } else {
-        Ok(response.yaml)
+    match cluster.send(&what, request, AdminClient::get_documents).await {
+        // An empty name selects all documents.
+        Ok(response) if !response.documents.is_empty() && !name.is_empty() => Ok(response.yaml),
+        Ok(_) | Err(CliError::NotFound { .. }) => {
+            let why = format!(
+                "the tenant {} has no such document; use --tenant for another one",
+                cluster.tenant()
+            );
+            Err(CliError::NotFound { what, why })
+        }
+        Err(error) => Err(error),
     }
 }
 

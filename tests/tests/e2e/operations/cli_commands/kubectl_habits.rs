@@ -77,7 +77,9 @@ fn select(cli: &Cli) -> anyhow::Result<()> {
     ensure!(cli.text("agent list -l name=nora --no-headers -o csv")?.starts_with("main,nora"));
     expect(cli, "cordctl get queues -o name", 0, "names from the tenant acme")?;
     expect(cli, "cordctl queue list -o name", 0, "names from the tenant acme")?;
-    expect(cli, "cordctl --tenant acmee get -o yaml", 0, "warning: ")?;
+    expect(cli, "cordctl --tenant acmee get -o yaml", 0, "there is no tenant")?;
+    ensure!(!shell(cli, "cordctl --tenant acme get trunks")?.1.contains("warning"));
+    expect(cli, "cordctl --tenant acme describe agent nora", 4, "use --tenant")?;
     expect(cli, "cordctl get agents -l taem=north", 2, "did you mean team?")?;
     expect(cli, "cordctl agent list -l stat=ready", 2, "did you mean state?")?;
     expect(cli, "cordctl contact list -l queue=sales", 2, "does not support the option --selector")
