@@ -36,21 +36,11 @@ USERS = [INBOX, "kim@example.net", "sam@example.net", "robot@example.net"]
 SECRET = "a-secret"
 PR_SET_CHILD_SUBREAPER = 36
 
-DOVECOT_CONF = """
-base_dir = {folder}/run
-state_dir = {folder}/run
-instance_name = {name}
-log_path = {folder}/dovecot.log
-protocols = imap lmtp
-listen = 127.0.0.1
-hostname = mail.example.com
-postmaster_address = postmaster@example.com
+# Debian 12 has Dovecot 2.3, and Debian 13 has 2.4, which renamed these settings.
+DOVECOT_2_3_CONF = """
 ssl_cert = <{folder}/server.pem
 ssl_key = <{folder}/server.pem
-auth_mechanisms = plain login xoauth2
-auth_failure_delay = 0
 mail_location = maildir:{folder}/mail/%n
-mail_fsync = never
 passdb {{
   driver = passwd-file
   mechanisms = plain login
@@ -66,6 +56,42 @@ userdb {{
   args = {folder}/users
   default_fields = uid=nobody gid=nogroup home={folder}/mail/%n
 }}
+"""
+
+DOVECOT_2_4_CONF = """
+dovecot_config_version = 2.4.0
+dovecot_storage_version = 2.4.0
+ssl_server_cert_file = {folder}/server.pem
+ssl_server_key_file = {folder}/server.pem
+mail_driver = maildir
+mail_home = {folder}/mail/%{{user | username}}
+mail_path = ~
+mail_uid = nobody
+mail_gid = nogroup
+passwd_file_path = {folder}/users
+passdb passwd-file {{
+}}
+userdb passwd-file {{
+}}
+oauth2 {{
+  introspection_mode = get
+  introspection_url = http://127.0.0.1:{token}/?
+  username_attribute = email
+}}
+"""
+
+DOVECOT_CONF = """
+base_dir = {folder}/run
+state_dir = {folder}/run
+instance_name = {name}
+log_path = {folder}/dovecot.log
+protocols = imap lmtp
+listen = 127.0.0.1
+hostname = mail.example.com
+postmaster_address = postmaster@example.com
+auth_mechanisms = plain login xoauth2
+auth_failure_delay = 0
+mail_fsync = never
 service anvil {{
   unix_listener anvil-auth-penalty {{
     mode = 0
@@ -237,6 +263,9 @@ class MailServers:
         capability = "IMAP4rev1 AUTH=PLAIN STARTTLS" + " IDLE" * has_idle
         values = {**self.ports, "folder": self.folder, "name": self.folder.name, "capability": capability}
 
+        is_2_3 = subprocess.check_output(["/usr/sbin/dovecot", "--version"]).startswith(b"2.3.")
+        dovecot_conf = (DOVECOT_2_3_CONF if is_2_3 else DOVECOT_2_4_CONF) + DOVECOT_CONF
+
         self.folder.chmod(0o755)
         queues = ["", "active", "bounce", "defer", "deferred", "incoming", "pid", "private", "public", "trace"]
         for name in ["data", "mail", *(f"queue/{queue}" for queue in queues)]:
@@ -246,7 +275,7 @@ class MailServers:
             "server.pem": certificate,
             "users": "".join(f"{user}:{{PLAIN}}{SECRET}::::::\n" for user in USERS),
             "oauth2.conf": f"tokeninfo_url = http://127.0.0.1:{self.ports['token']}/?\nusername_attribute = email\n",
-            "dovecot.conf": DOVECOT_CONF.format(**values),
+            "dovecot.conf": dovecot_conf.format(**values),
             "main.cf": POSTFIX_MAIN_CF.format(**values),
             "master.cf": POSTFIX_MASTER_CF.format(**values),
         }.items():
