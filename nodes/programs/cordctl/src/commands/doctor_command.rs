@@ -2,6 +2,7 @@
 
 use std::{cell::Cell, collections::BTreeMap, time::Duration};
 
+use api_types::TenantName;
 use clap::Args;
 use health::{DependencyKind, checks::Check, state_name};
 use proto::v1::{
@@ -135,15 +136,18 @@ async fn fetch(cluster: &mut ClusterConnection) -> Result<Vec<CheckResult>, CliE
     Err(CliError::Unreachable { what: WHAT.to_owned(), tried, answered: true })
 }
 
-/// Returns the `public_url` of the default tenant, or else of another.
+/// Returns the `public_url` of the connection's tenant. Another tenant must not decide where a link leads.
 async fn fetch_desk_url(cluster: &mut ClusterConnection) -> Option<String> {
+    let tenant = cluster.tenant();
     let request = GetDocumentsRequest { kind: "Centre".to_owned(), name: String::new() };
     let centres = cluster.send("doctor", request, AdminClient::get_documents).await.ok()?.documents;
-    let urls = centres.into_iter().filter_map(|document| match document.kind? {
-        Kind::Centre(it) if !it.public_url.is_empty() => Some((document.tenant, it.public_url)),
-        _ => None,
-    });
-    urls.min().map(|(_, url)| url)
+    centres
+        .into_iter()
+        .filter(|it| TenantName::new(&it.tenant) == TenantName::new(&tenant))
+        .find_map(|it| match it.kind? {
+            Kind::Centre(centre) => Some(centre.public_url).filter(|url| !url.is_empty()),
+            _ => None,
+        })
 }
 
 /// Turns each path of a page in a text into its URL at the desk, which serves the manual.
